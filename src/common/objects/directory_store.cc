@@ -46,56 +46,24 @@ class DirectoryStore final : public ObjectStore {
   Result<Creation> Create(const std::string& name, std::string_view bytes) override {
     RETURN_IF_ERROR(CheckObjectName(name));
     RETURN_IF_ERROR(CheckObjectSize(name, bytes.size()));
-    RETURN_IF_ERROR(StartRequest());
-    RETURN_IF_ERROR(PrepareTemporaryFolder());
-    ASSIGN_OR_RETURN(const std::string file, FileOf(name));
-    ASSIGN_OR_RETURN(const std::string temporary, WriteTemporary(bytes));
-    Result<Creation> creation = LinkToName(temporary, file);
-    // After a failed sync, the temporary file stays (invariant 2).
-    if (creation.ok()) RETURN_IF_ERROR(SyncName(file));
-    RemoveTemporary(temporary);
-    if (!creation.ok()) RemoveEmptyFolders(file);
-    return creation;
+    return Serve<Creation>([&] { return CreateObject(name, bytes); });
   }
 
   Result<std::optional<std::string>> ReadRange(const std::string& name, std::uint64_t offset,
                                                std::size_t bytes_max) override {
     RETURN_IF_ERROR(CheckObjectName(name));
-    RETURN_IF_ERROR(StartRequest());
-    ASSIGN_OR_RETURN(const std::string file, FileOf(name));
-    ASSIGN_OR_RETURN(const bool exists, IsObject(file));
-    if (!exists) return std::optional<std::string>();
-    Result<std::string> bytes = ReadPart(file, offset, bytes_max);
-    if (!bytes.ok()) {
-      RETURN_IF_ERROR(UnlessDeleted(file, bytes.error()));
-      return std::optional<std::string>();
-    }
-    ASSIGN_OR_RETURN(const std::vector<std::string> unfinished, TemporaryFiles());
-    if (!unfinished.empty()) RETURN_IF_ERROR(SyncName(file));
-    return std::optional<std::string>(std::move(*bytes));
+    return Serve<std::optional<std::string>>([&] { return ReadObject(name, offset, bytes_max); });
   }
 
   Result<std::vector<ObjectInfo>> List(const std::string& folder, const std::string& after,
                                        std::size_t count_max) override {
     RETURN_IF_ERROR(CheckFolderName(folder));
-    RETURN_IF_ERROR(StartRequest());
-    Listing listing{.after = after, .count_max = count_max};
-    RETURN_IF_ERROR(ListFolder(folder, listing));
-    ASSIGN_OR_RETURN(const std::vector<std::string> unfinished, TemporaryFiles());
-    if (!unfinished.empty()) RETURN_IF_ERROR(SyncNames(listing.found));
-    std::vector<ObjectInfo> objects;
-    objects.reserve(listing.found.size());
-    for (Found& found : listing.found) objects.push_back(std::move(found.object));
-    return objects;
+    return Serve<std::vector<ObjectInfo>>([&] { return ListObjects(folder, after, count_max); });
   }
 
   Status Delete(const std::string& name) override {
     RETURN_IF_ERROR(CheckObjectName(name));
-    RETURN_IF_ERROR(StartRequest());
-    // A copy from a bucket can have added a second file for the object.
-    const std::string spread = SpreadPath(name);
-    if (spread != name) RETURN_IF_ERROR(RemoveName(spread));
-    return RemoveName(name);
+    return Serve<void>([&] { return DeleteObject(name); });
   }
 
   void Cancel() override { cancelled_ = true; }
@@ -114,6 +82,63 @@ class DirectoryStore final : public ObjectStore {
     std::size_t count_max = 0;
     std::vector<Found> found;
   };
+
+  // Runs a request between two checks of the directory (invariant 4).
+  template <typename T, typename Request>
+  Result<T> Serve(const Request& request) {
+    RETURN_IF_ERROR(CheckRunning());
+    ++requests_;
+    RETURN_IF_ERROR(CheckHasNotVanished());
+    Result<T> result = request();
+    RETURN_IF_ERROR(CheckHasNotVanished());
+    return result;
+  }
+
+  Result<Creation> CreateObject(const std::string& name, std::string_view bytes) {
+    RETURN_IF_ERROR(PrepareTemporaryFolder());
+    ASSIGN_OR_RETURN(const std::string file, FileOf(name));
+    ASSIGN_OR_RETURN(const std::string temporary, WriteTemporary(bytes));
+    Result<Creation> creation = LinkToName(temporary, file);
+    // After a failed sync, the temporary file stays (invariant 2).
+    if (creation.ok()) RETURN_IF_ERROR(SyncName(file));
+    RemoveTemporary(temporary);
+    if (!creation.ok()) RemoveEmptyFolders(file);
+    return creation;
+  }
+
+  Result<std::optional<std::string>> ReadObject(const std::string& name, std::uint64_t offset,
+                                                std::size_t bytes_max) {
+    ASSIGN_OR_RETURN(const std::string file, FileOf(name));
+    ASSIGN_OR_RETURN(const bool exists, IsObject(file));
+    if (!exists) return std::optional<std::string>();
+    Result<std::string> bytes = ReadPart(file, offset, bytes_max);
+    if (!bytes.ok()) {
+      RETURN_IF_ERROR(UnlessDeleted(file, bytes.error()));
+      return std::optional<std::string>();
+    }
+    ASSIGN_OR_RETURN(const std::vector<std::string> unfinished, TemporaryFiles());
+    if (!unfinished.empty()) RETURN_IF_ERROR(SyncName(file));
+    return std::optional<std::string>(std::move(*bytes));
+  }
+
+  Result<std::vector<ObjectInfo>> ListObjects(const std::string& folder, const std::string& after,
+                                              std::size_t count_max) {
+    Listing listing{.after = after, .count_max = count_max};
+    RETURN_IF_ERROR(ListFolder(folder, listing));
+    ASSIGN_OR_RETURN(const std::vector<std::string> unfinished, TemporaryFiles());
+    if (!unfinished.empty()) RETURN_IF_ERROR(SyncNames(listing.found));
+    std::vector<ObjectInfo> objects;
+    objects.reserve(listing.found.size());
+    for (Found& found : listing.found) objects.push_back(std::move(found.object));
+    return objects;
+  }
+
+  Status DeleteObject(const std::string& name) {
+    // A copy from a bucket can have added a second file for the object.
+    const std::string spread = SpreadPath(name);
+    if (spread != name) RETURN_IF_ERROR(RemoveName(spread));
+    return RemoveName(name);
+  }
 
   // Returns the relative path of the file that holds the object, or that would hold it. Except for
   // the listings, the functions below take such a path as their `name`.
@@ -136,9 +161,7 @@ class DirectoryStore final : public ObjectStore {
     if (cancelled_) return Error(Code::kShutDown, root_ + ": the request was cancelled");
     return OkStatus();
   }
-  Status StartRequest() {
-    RETURN_IF_ERROR(CheckRunning());
-    ++requests_;
+  Status CheckHasNotVanished() {
     // This order tolerates another thread that creates the directory meanwhile.
     const bool has_existed = has_existed_;
     ASSIGN_OR_RETURN(const bool exists, IsFolder(root_));
@@ -147,6 +170,15 @@ class DirectoryStore final : public ObjectStore {
     return Error(Code::kIoError, root_ +
                                      ": the directory has vanished: mount its volume again, or "
                                      "create the directory if its files are lost");
+  }
+
+  // The file system also creates the missing parents of a folder, which must not include a
+  // directory that has vanished.
+  Status CreateFolder(const std::string& path) {
+    ASSIGN_OR_RETURN(const bool exists, IsFolder(path));
+    if (exists) return OkStatus();
+    RETURN_IF_ERROR(CheckHasNotVanished());
+    return fs_.CreateDirectory(path);
   }
 
   Result<bool> IsObject(const std::string& name) {
@@ -177,10 +209,10 @@ class DirectoryStore final : public ObjectStore {
   Status PrepareTemporaryFolder() {
     const Result<std::vector<std::string>> files = fs_.List(PathOf(kTemporaryFolder));
     if (!files.ok()) {
-      RETURN_IF_ERROR(fs_.CreateDirectory(root_));
+      RETURN_IF_ERROR(CreateFolder(root_));
       has_existed_ = true;
       RETURN_IF_ERROR(SyncParentsOfRoot());
-      return fs_.CreateDirectory(PathOf(kTemporaryFolder));
+      return CreateFolder(PathOf(kTemporaryFolder));
     }
     const std::uint64_t now = clock_.WallMicros() / 1'000'000;
     for (const std::string& file : *files) {
@@ -239,7 +271,7 @@ class DirectoryStore final : public ObjectStore {
     const std::string path = PathOf(name);
     for (int attempt = 1;; ++attempt) {
       RETURN_IF_ERROR(CheckRunning());
-      Status linked = fs_.CreateDirectory(PathOf(FolderOf(name)));
+      Status linked = CreateFolder(PathOf(FolderOf(name)));
       // FAILPOINT: object_link
       if (linked.ok()) linked = Step("object_link", [&] { return fs_.Link(temporary, path); });
       if (linked.ok()) return Creation::kCreated;

@@ -13,11 +13,14 @@
 //      power cut can still remove.
 //   3. A folder is removed with its last object. Any folder below the directory can therefore
 //      vanish or reappear between two calls of the file system.
-//   4. Once the store has seen its directory, a request that starts without it fails. The store
-//      thus neither takes an absent volume for an empty one, nor writes to its bare mount point.
+//   4. Once the store has seen its directory, a request that starts or ends without it fails. The
+//      store thus neither takes an absent volume for an empty one, nor writes to its bare mount
+//      point.
 //
 // Limits: an object's name cannot also be a folder of other objects. A listing reads all entries
-// of each folder that it visits. Cancel does not interrupt a running system call.
+// of each folder that it visits. Cancel does not interrupt a running system call. The store
+// does create its directory again if that vanishes just between the check before a new folder and
+// the creation of that folder.
 #pragma once
 
 #include <memory>

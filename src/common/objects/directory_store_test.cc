@@ -197,6 +197,32 @@ TEST(DirectoryStoreTest, ADirectoryThatHasVanishedIsNeitherEmptyNorCreatedAgain)
   EXPECT_EQ(reader.Contents(), (StoreContents{{"c", "z"}}));
 }
 
+// Removes the directory before each change of a creation and a deletion.
+TEST(DirectoryStoreTest, ARequestDuringWhichTheDirectoryVanishesFailsAndDoesNotCreateIt) {
+  for (int step = 1;; ++step) {
+    SCOPED_TRACE(step);
+    SimDisk disk;
+    StoreProcess process(disk);
+    ASSERT_EQ(Outcome(process.store->Create("old/a", "x")), "ok");
+    int changes = 0;
+    process.fs.BeforeChanges([&](const FileCall& call) {
+      // The header names the moment before a new folder as a limit.
+      if (call.op == FileOp::kCreateDirectory && call.path.ends_with("/new")) return;
+      if (++changes != step) return;
+      EXPECT_EQ(Outcome(disk.Rename("/backups", "/unmounted")), "ok");
+    });
+    std::string outcome = Outcome(process.store->Create("old/b", "y"));
+    if (changes < step) outcome = Outcome(process.store->Create("new/c", "z"));
+    if (changes < step) outcome = Outcome(process.store->Delete("new/c"));
+    if (changes < step) {
+      EXPECT_GT(step, 10);
+      break;
+    }
+    EXPECT_THAT(outcome, HasSubstr("has vanished"));
+    EXPECT_THAT(*disk.List("/"), ElementsAre("unmounted"));
+  }
+}
+
 TEST(DirectoryStoreTest, ALeftoverIsNeverListedAndIsRemovedAfterAnHour) {
   SimDisk disk;
   StoreProcess process(disk);
