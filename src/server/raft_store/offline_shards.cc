@@ -85,10 +85,14 @@ Result<AppliedState> StoppedShardedNode::Recover(ShardNumber shard) {
 
 Result<std::string> StoppedShardedNode::Discard(ShardNumber shard) {
   RETURN_IF_ERROR(CheckHolds(shard));
-  // A replica that cannot be inspected is damaged, which is the reason for this operation.
-  if (const Result<MemberReport> report = Inspect(shard); report.ok() && report->HasSoundLog() &&
-                                                          report->members.IsVoter(file_.node) &&
-                                                          report->members.voters() == 1) {
+  const Membership& cluster = root_.members;
+  const bool can_have_others =
+      cluster.members.size() != 1 && (!cluster.sharding || cluster.sharding->replicas > 1);
+  // A replica that cannot be inspected is damaged, which is the reason for this operation. One
+  // without its log may not know the other replicas.
+  if (const Result<MemberReport> report = Inspect(shard);
+      report.ok() && report->log.ok() && !(report->log_lost && can_have_others) &&
+      report->members.IsVoter(file_.node) && report->members.voters() == 1) {
     return Refusal(fmt::format(
         "this node is the only voter of shard {}, so no other node could replace its replica: "
         "restore a backup if the replica is damaged",

@@ -806,6 +806,15 @@ TEST(OfflineShardsTest, AReplicaWithoutItsLogIsNotTakenForTheOnlyVoter) {
   EXPECT_EQ(*Db::OpenReadOnly(*copy, m.options(LogOwner::kCaller))->Get("new"), "2");
 }
 
+TEST(OfflineShardsTest, TheOnlyNodeKeepsAReplicaWithoutItsLog) {
+  Machine m;
+  MakeShardedNode(m);
+  ASSERT_TRUE(RecoverRoot("/d", m.options(), std::vector<NodeId>{98, 99}).ok());
+  ASSERT_TRUE(StoppedShardedNode::Lock("/d", m.options())->Recover(4).ok());
+  ASSERT_TRUE(RemoveTree(m.disk, "/d/shards/4/raft").ok());
+  EXPECT_TRUE(IsRefused(StoppedShardedNode::Lock("/d", m.options())->Discard(4), "only voter"));
+}
+
 TEST(OfflineShardsTest, ADiscardedReplicaKeepsItsFilesDespitePowerCuts) {
   Machine m;
   MakeShardedNode(m);
