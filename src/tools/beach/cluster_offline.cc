@@ -42,9 +42,11 @@ std::vector<std::string> OfflineProblems(const MemberReport& report) {
     problems.push_back("the log is unreadable: " + report.log.error().message());
   // An interrupted operation may have removed the log on purpose.
   if (report.log_lost && report.node.unfinished == cluster::Unfinished::kNone) {
-    problems.emplace_back(
+    const cluster::ShardNumber shard = report.applied.shard_number();
+    problems.push_back(fmt::format(
         "the log and the vote are missing, or are older than the database: if the other members "
-        "have a quorum, run `beach cluster rejoin DIR`");
+        "have a quorum, run `beach cluster rejoin DIR{}`",
+        shard == cluster::kRootShard ? "" : fmt::format(" --shard {}", shard)));
   }
   return problems;
 }

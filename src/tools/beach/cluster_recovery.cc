@@ -108,7 +108,8 @@ class ShardRecovery {
         fmt::format("Entries after index {} are not known to be committed, but will be applied.",
                     own.commit_index));
     DescribeSurvivor(arguments_.directory, own, lines);
-    Findings found{.survivors = {own.node.identity.node}};
+    Findings found;
+    if (own.HasSoundLog()) found.survivors.insert(own.node.identity.node);
     RETURN_IF_ERROR(ExamineStopped(shard, own, found, lines));
     if (status_) RETURN_IF_ERROR(ExamineRunning(shard, own, found, lines));
     const auto survives = [&](NodeId node) { return found.survivors.contains(node); };

@@ -130,6 +130,11 @@ exits 2 'has split' beach_at 4 cluster recover "$node1" --shard 7 --yes
 exits 1 'have a quorum' beach_at 4 cluster recover "$node1" --shard 6 --yes
 exits 1 'will be lost.*Add --yes' beach_at 4 cluster recover "$node1" --shard 4
 stop_node 4 || fail "node 4 exited with code $?"
+# A replica without its vote cannot start, so it does not count towards the quorum of shard 6.
+mv "$node1/shards/6/raft/VOTE" "$work/VOTE"
+exits 1 'rejoin DIR --shard 6.*(Add --yes|is more recent)' \
+  "$beach" cluster recover "$node1" "$cluster_dir/node4" --shard 6
+mv "$work/VOTE" "$node1/shards/6/raft/VOTE"
 exits 0 'Recovered shard 4.*Recovered shard 15' \
   "$beach" cluster recover "$node1" "$cluster_dir/node4" --shard "$shards" --yes
 start_node 1 join
