@@ -1,4 +1,5 @@
 // Tests `beach backup` on an archive in a directory: its output, JSON, exit codes and bad input.
+#include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -13,6 +14,7 @@
 #include "archive/restore/time_text.h"
 #include "objects/open_store.h"
 #include "sim/fault_environment.h"
+#include "tests/support/test_world.h"
 #include "tests/tools/cli/program.h"
 
 namespace beachdb::backup_archive_test {
@@ -48,8 +50,11 @@ class BeachArchiveTest : public testing::Test {
   const std::string target = folder.Path("target");
   const std::unique_ptr<objects::ObjectStore> store =
       objects::OpenStore(place, SystemEnvironment()).value();
+  const std::uint64_t seed = SeedFromEnvironment(1);
+  const testing::ScopedTrace trace{__FILE__, __LINE__, "BEACHDB_SEED=" + std::to_string(seed)};
+  TestWorld world{SystemEnvironment().file_system(), seed};
   archive::ModelLog model{
-      SystemEnvironment(), *store, folder.Path("db"), {0xa1, 0}, archive::SourceKind::kCluster};
+      world, *store, folder.Path("db"), {0xa1, 0}, archive::SourceKind::kCluster};
 };
 
 TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestored) {
