@@ -85,6 +85,7 @@ TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestore
 
 TEST_F(BeachArchiveTest, ChangesAndHistoryLeadToTheMomentBeforeAFlush) {
   model.Commit(10);
+  model.CommitLastingKey();
   const archive::ModelState before = model.state();
   const std::string from = archive::TimeText(model.now_ms());
   model.FlushAll();

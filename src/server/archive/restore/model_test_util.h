@@ -112,6 +112,14 @@ class ModelLog {
     }
   }
 
+  // Commits a key without a TTL, because random batches may leave only expired keys, or none.
+  void CommitLastingKey() {
+    WriteBatch batch;
+    EXPECT_TRUE(batch.Put("k0", "lasting").ok());
+    state_["k0"] = "lasting";
+    Append(batch);
+  }
+
   // Deletes all keys, in a millisecond of its own.
   void FlushAll() {
     Wait(1);
