@@ -13,7 +13,9 @@ function watchMedia(query: string): Store<boolean> {
   return watch(list, "change", () => list.matches);
 }
 
-export const route = watch(window, "hashchange", () => parseRoute(location.hash));
+// The browser fires popstate during the navigation. It only queues hashchange, so the next input
+// could come first, and would act on the view of the previous URL.
+export const route = watch(window, "popstate", () => parseRoute(location.hash));
 export const visible = watch(document, "visibilitychange", () => !document.hidden);
 export const prefersDark = watchMedia("(prefers-color-scheme: dark)");
 export const reducedMotion = watchMedia("(prefers-reduced-motion: reduce)");

@@ -45,6 +45,25 @@ export async function keyTests(scenario: Scenario): Promise<void> {
     await tab.sees("The read found a tombstone");
   });
 
+  // A browser may handle the next input before the tasks that are already queued. Only microtasks
+  // are sure to run in between.
+  await scenario("an input builds on the one before it, however soon it follows", async (tab) => {
+    await tab.open(server.url, "keys?db=0&prefix=nothing");
+    await tab.sees("No key has this prefix");
+    const address = await tab.link("All keys").evaluate(async (link: HTMLElement) => {
+      link.click();
+      for (const [label, value] of Object.entries({ Database: "3", Type: "string" })) {
+        await Promise.resolve();
+        const select = document.querySelector(`select[aria-label=${label}]`) as HTMLSelectElement;
+        select.value = value;
+        select.dispatchEvent(new Event("change"));
+      }
+      return location.hash;
+    });
+    assert.equal(address, "#/keys?db=3&type=string");
+    await tab.sees("elsewhere", tab.region("Key list"));
+  });
+
   await scenario("keys are browsed by prefix, page by page", async (tab) => {
     await tab.open(server.url, "keys");
     const list = tab.region("Key list");
