@@ -65,6 +65,9 @@ struct ArchiverOptions {
   std::string checkpoint_folder = {};
   // A segment ends when it has reached this size.
   std::size_t segment_bytes = kSegmentBytes;
+  // Says that the store is a directory. Its requests cost nothing, and a mount can replace all of
+  // its objects at any moment, so the archiver checks its head before each segment and while idle.
+  bool is_directory = false;
   // The threads, which must outlive the archiver. If this is null, it starts its own.
   ArchiverThreads* threads = nullptr;
 };

@@ -200,7 +200,8 @@ void CheckHistoryIsBounded(ModelSite& site) {
   EXPECT_LE(manifests, survey.bases.size() + 4);
 }
 
-// An idle site makes one more base, prunes all others as they expire, and then sends no request.
+// An idle site makes one more base, prunes all others as they expire, and then sends no request
+// to a bucket.
 void CheckIdleSiteIsSilent(ModelSite& site) {
   site.Pass((site.schedule.keep_nanos + 4 * site.schedule.base_interval_nanos) / kSecond,
             Load::kIdle);
@@ -210,7 +211,9 @@ void CheckIdleSiteIsSilent(ModelSite& site) {
             SegmentName(survey.description.id, survey.bases.front().segment));
   const std::uint64_t requests = site.bucket.requests();
   site.Pass(130, Load::kIdle);
-  EXPECT_EQ(site.bucket.requests(), requests);
+  // In a directory, each node makes four requests once a minute.
+  const std::uint64_t checks = site.is_directory ? 3 * site.nodes.size() : 0;
+  EXPECT_LE(site.bucket.requests() - requests, 4 * checks);
   for (const SiteNode& one : site.nodes) {
     if (!one.node.runs()) continue;
     const ArchiveStatus status = one.node.archiver->status();
@@ -238,6 +241,8 @@ void RunEpisodes(ModelSite& site, std::vector<Episode> episodes) {
   site.CheckRestores();
   site.CheckNothingIsMissing();
   EXPECT_EQ(site.bucket.Get(kForeignObject), "keep");
+  for (SiteNode& one : site.nodes)
+    EXPECT_EQ(one.node.CountLines("no longer has the last segment"), 0u) << "a false alarm";
 }
 
 void RunCampaign(Shape shape, std::vector<Episode> episodes, std::vector<std::string> wanted) {
@@ -250,10 +255,14 @@ void RunCampaign(Shape shape, std::vector<Episode> episodes, std::vector<std::st
   CampaignSeeds seeds(SampleSize(2, 1));
   while (const std::optional<std::uint64_t> seed = seeds.Next()) {
     SCOPED_TRACE(fmt::format("replay with BEACHDB_SEED={}", *seed));
-    ModelSite site(*seed, shape);
-    site.Run([&] { RunEpisodes(site, episodes); });
-    ASSERT_FALSE(testing::Test::HasFailure());
-    for (const auto& hazard : site.hazards) total[hazard.first] += hazard.second;
+    for (const bool is_directory : {false, true}) {
+      SCOPED_TRACE(is_directory ? "in a directory" : "in a bucket");
+      ModelSite site(*seed, shape);
+      site.is_directory = is_directory;
+      site.Run([&] { RunEpisodes(site, episodes); });
+      ASSERT_FALSE(testing::Test::HasFailure());
+      for (const auto& hazard : site.hazards) total[hazard.first] += hazard.second;
+    }
   }
   for (const std::string& hazard : wanted) EXPECT_GT(total[hazard], 0u) << hazard;
   std::string counts = fmt::format(" seeds={}", seeds.given());

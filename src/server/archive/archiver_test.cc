@@ -436,6 +436,71 @@ TEST(ArchiverTest, EmptiedArchiveGetsANewBase) {
   });
 }
 
+// The removal of a directory can miss the segment that is created meanwhile.
+TEST(ArchiverTest, DirectoryThatKeepsOnlyItsHeadGetsANewBase) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    site.is_directory = true;
+    StartAndSettle(site);
+    const std::string head = site.bucket.Names(SegmentsFolder(node.log_id())).back();
+    for (const std::string& name : site.bucket.Names()) {
+      if (name != head) site.bucket.Remove(name);
+    }
+    site.Pass(90);
+    site.Pass(3, Load::kIdle);
+    EXPECT_TRUE(site.Survey().problems.empty());
+    site.CheckNothingIsMissing();
+  });
+}
+
+// Replaces all objects at once, as a mount does, and returns the earlier ones.
+Contents Mount(ModelSite& site, const Contents& volume) {
+  Contents hidden = site.bucket.Objects();
+  for (const auto& object : hidden) site.bucket.Remove(object.first);
+  for (const auto& object : volume) site.bucket.Put(object.first, object.second);
+  return hidden;
+}
+
+void MountAfterTheStart(Shape shape, std::uint64_t seconds, Load load_after_mount) {
+  OnSite(shape, [&](ModelSite& site, ModelNode& node) {
+    site.is_directory = true;
+    StartAndSettle(site);
+    site.Pass(20);
+    site.Pass(3, Load::kIdle);
+    for (SiteNode& one : site.nodes) ModelSite::Kill(one);
+    const Contents volume = Mount(site, {});
+    site.StartAll();
+    site.Pass(seconds);
+    site.WriteAtRandom(site.leader());
+    site.Pass(3, Load::kIdle);
+    Mount(site, volume);
+    site.Pass(200, load_after_mount);
+    site.Pass(70, Load::kIdle);
+
+    site.CheckNothingIsMissing();
+    for (int i = 0; i < 10; ++i) site.CheckRestores();
+    EXPECT_EQ(node.CountLines("no longer has the last segment"), 1u);
+    for (SiteNode& one : site.nodes) {
+      const ArchiveStatus status = one.node.archiver->status();
+      EXPECT_EQ(status.problem, "");
+      EXPECT_EQ(status.oldest_unarchived_ms, 0u);
+    }
+  });
+}
+
+TEST(ArchiverTest, DirectoryThatIsMountedAfterTheStartGetsNoHole) {
+  for (const Shape shape : {Shape::kServer, Shape::kCluster}) {
+    for (const Load load : {Load::kWriting, Load::kIdle}) {
+      // After the longer time, the nodes no longer have the writes that the volume lacks.
+      for (const std::uint64_t seconds : {0u, 20u, 900u}) {
+        SCOPED_TRACE(testing::Message()
+                     << (shape == Shape::kServer ? "server, " : "cluster, ")
+                     << (load == Load::kIdle ? "idle" : "busy") << ", after " << seconds << " s");
+        MountAfterTheStart(shape, seconds, load);
+      }
+    }
+  }
+}
+
 TEST(ArchiverTest, DamagedDescriptionStopsNeitherItsLogNorANewTimeline) {
   OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     const std::string name = DescriptionName(node.log_id());

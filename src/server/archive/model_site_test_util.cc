@@ -111,6 +111,7 @@ void ModelSite::Start(SiteNode& one) {
   options.schedule = [this] { return schedule; };
   options.checkpoint_folder = kCheckpointFolder;
   options.segment_bytes = kModelSegmentBytes;
+  options.is_directory = is_directory;
   node.archiver.emplace(node, store, node.machine, node.machine.network(), node.logger, options);
   EXPECT_EQ(node.archiver->Start().ToString(), "ok");
 }

@@ -106,6 +106,7 @@ class ModelSite {
   std::uint64_t buffer_entries = 300;  // the most that a node keeps for the archive
   std::uint64_t copy_one_in = 0;       // how often a change is followed by a copy of the bucket
   std::uint64_t bucket_bytes_max = 0;  // A bucket of this size is full. 0 means no limit.
+  bool is_directory = false;           // see ArchiverOptions
   Hazards hazards;
 
  private:

@@ -95,6 +95,7 @@ Status SegmentWriter::TryStep() {
     return registered;
   }
   if (!knows_head_) RETURN_IF_ERROR(ReadHead());
+  if (context_.options.is_directory && IsHeadOld()) RETURN_IF_ERROR(RereadLog());
   if (ready_.empty()) RETURN_IF_ERROR(Prepare());
   if (ready_.empty()) return OkStatus();
   // The next step reads the source at once, and so finds a backlog and the oldest write in it.
@@ -135,6 +136,7 @@ Status SegmentWriter::ExamineHead() {
 }
 
 Status SegmentWriter::ReadHead() {
+  RETURN_IF_ERROR(ForgetLostHead());
   const std::uint64_t nanos = context_.Nanos();
   const std::uint64_t time_ms = context_.OwnWallMs();
   ASSIGN_OR_RETURN(
@@ -168,6 +170,48 @@ bool SegmentWriter::IsHeadOld() const {
   // The monotonic clock stands still while a machine is suspended.
   return context_.Nanos() - head_read_nanos_ >= kHeadAgeMaxMs * 1'000'000 ||
          context_.OwnWallMs() >= head_read_ms_ + kHeadAgeMaxMs;
+}
+
+Status SegmentWriter::RereadLog() {
+  // This notices an archive that was emptied, although the latest segments are there.
+  ASSIGN_OR_RETURN(const std::optional<std::string> description,
+                   context_.store.Read(DescriptionName(catalog_.log()), 1));
+  is_registered_ = description.has_value();
+  if (!is_registered_) RETURN_IF_ERROR(Register());
+  return ReadHead();
+}
+
+Result<bool> SegmentWriter::DirectoryLacksHead() const {
+  if (!context_.options.is_directory || !head_ || !head_damage_.empty()) return false;
+  const Result<std::optional<SegmentHeader>> stored = catalog_.ReadHeader(head_->after.position);
+  if (stored.ok()) return *stored != head_;
+  // A damaged head is still there, and ReadHead handles it.
+  if (stored.error().code() == Code::kCorruption) return false;
+  return stored.error();
+}
+
+Status SegmentWriter::ForgetLostHead() {
+  ASSIGN_OR_RETURN(const bool lacks_head, DirectoryLacksHead());
+  if (!lacks_head) return OkStatus();
+  // Another node may have pruned the head, but only after a base that starts in a later segment.
+  const Result<std::optional<BaseRecord>> base = catalog_.NewestBase();
+  if (!base.ok() && base.error().code() != Code::kCorruption) return base.error();
+  if (base.ok() && *base && (*base)->segment > head_->after.position) return OkStatus();
+
+  context_.logger.Warning(fmt::format(
+      "{} no longer has the last segment, which ended at position {}, probably because a volume "
+      "was mounted or files were deleted: the archive continues from what is there now, so run "
+      "`beach backup verify`",
+      context_.store.url(), head_->last.position));
+  Adopt(std::nullopt);
+  context_.state.Update([](WriterFacts& facts) {
+    facts.log = {.id = facts.log.id,
+                 .outside_changes = facts.log.outside_changes,
+                 .wanted_position = facts.log.wanted_position};
+  });
+  is_registered_ = false;
+  // The registration would bring back a sealed log that has expired.
+  return seal_ ? OkStatus() : Register();
 }
 
 void SegmentWriter::Advance() {
@@ -480,14 +524,10 @@ Error SegmentWriter::ForeignHead() const {
 
 Status SegmentWriter::Upload() {
   if (ready_.front().first_write) SetLag(ready_.front().first_write, {});
-  if (IsHeadOld()) {
-    // This notices an archive that was emptied, although the latest segments are there.
-    ASSIGN_OR_RETURN(const std::optional<std::string> description,
-                     context_.store.Read(DescriptionName(catalog_.log()), 1));
-    is_registered_ = description.has_value();
-    if (!is_registered_) RETURN_IF_ERROR(Register());
+  ASSIGN_OR_RETURN(const bool lacks_head, DirectoryLacksHead());
+  if (lacks_head || IsHeadOld()) {
     const std::optional<SegmentHeader> before = head_;
-    RETURN_IF_ERROR(ReadHead());
+    RETURN_IF_ERROR(RereadLog());
     if (head_ != before) return OkStatus();
   }
   ASSIGN_OR_RETURN(const objects::Creation creation, CreateWhilePacking());

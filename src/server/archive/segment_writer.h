@@ -2,7 +2,8 @@
 // timeline. "Concurrent writers" in docs/internals/formats/archive.md states the rules.
 //
 // Invariants:
-//   1. A segment is created only if the head was last read less than a minute ago.
+//   1. A segment is created only if the head was last read less than a minute ago. In a directory,
+//      the head must also have been there just before.
 //   2. The source releases only the batches up to a head that is in its own history.
 //   3. A segment whose creation has been attempted stays unchanged until the head moves. The writer
 //      therefore recognises it after a lost reply, however late the request takes effect.
@@ -55,6 +56,12 @@ class SegmentWriter {
   // Reads the head, and calls Advance or Adopt if it has moved.
   Status ReadHead();
   bool IsHeadOld() const;
+  // Registers the log again if its description is missing, and then reads the head.
+  Status RereadLog();
+  // Returns whether the store is a directory that no longer has the head.
+  Result<bool> DirectoryLacksHead() const;
+  // Forgets what is known about the log if a directory lacks the head, unless that was pruned.
+  Status ForgetLostHead();
   // Makes the first of the ready segments the head.
   void Advance();
   // Drops everything that was prepared, and continues after a head that someone else has written.

@@ -221,6 +221,7 @@ Status ServerArchive::StartWith(archive::LogSource& source) {
   // Each replica keeps its own segments in memory.
   if (root_ != nullptr) options.segment_bytes /= 4;
   ASSIGN_OR_RETURN(store_, open_store_().WithContext("archive: "));
+  options.is_directory = !objects::IsUrl(store_->url());
   auto archiver = std::make_unique<archive::Archiver>(source, *store_, service_.environment,
                                                       network_, logger_, std::move(options));
   RETURN_IF_ERROR(archiver->Start());
