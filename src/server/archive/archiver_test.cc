@@ -473,7 +473,14 @@ void MountAfterTheStart(Shape shape, std::uint64_t seconds, Load load_after_moun
     site.WriteAtRandom(site.leader());
     site.Pass(3, Load::kIdle);
     Mount(site, volume);
-    site.Pass(200, load_after_mount);
+    std::uint64_t reports_without_base = 0;
+    for (int second = 0; second < 200; ++second) {
+      site.Pass(1, load_after_mount);
+      for (SiteNode& one : site.nodes)
+        reports_without_base += one.node.archiver->status().last_base_ms == 0 ? 1 : 0;
+    }
+    // A follower that has seen no base yet looks for one every ten seconds.
+    EXPECT_LE(reports_without_base, 10 * site.nodes.size());
     site.Pass(70, Load::kIdle);
 
     site.CheckNothingIsMissing();

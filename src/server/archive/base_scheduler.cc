@@ -185,7 +185,7 @@ bool BaseScheduler::IsBaseDue(const LogFacts& facts) const {
 }
 
 bool BaseScheduler::IsSurveyDue(const LogFacts& facts) const {
-  if (!survey_nanos_) return true;
+  if (!survey_nanos_ || facts.gap_end == 0) return true;
   const std::uint64_t age = context_.Nanos() - *survey_nanos_;
   // Another writer may have made the base that seems due, or may have recorded a gap.
   if (facts.makes_bases())
