@@ -452,6 +452,64 @@ TEST(ArchiverTest, DirectoryThatKeepsOnlyItsHeadGetsANewBase) {
   });
 }
 
+TEST(ArchiverTest, HeadThatIsAbsentForAFewRequestsCostsNoWrite) {
+  for (int absent_for = 1; absent_for <= 12; ++absent_for) {
+    SCOPED_TRACE(absent_for);
+    int left = absent_for;
+    OnSite(Shape::kServer, [&](ModelSite& site, ModelNode& node) {
+      site.is_directory = true;
+      StartAndSettle(site);
+      site.Pass(10);
+      site.Pass(3, Load::kIdle);
+      const std::string head = site.bucket.Names(SegmentsFolder(node.log_id())).back();
+      const std::string bytes = *site.bucket.Get(head);
+      site.bucket.Remove(head);
+      node.store->AfterRequest([&site, &left, head, bytes](const auto&) {
+        if (--left == 0 && !site.bucket.Get(head)) site.bucket.Put(head, bytes);
+        return OkStatus();
+      });
+      site.Pass(20);
+      site.Pass(3, Load::kIdle);
+      site.CheckNothingIsMissing();
+    });
+  }
+}
+
+// The last segments take the newest base's own segment with them.
+TEST(ArchiverTest, DirectoryThatLosesItsLastSegmentsGetsANewBase) {
+  for (const Shape shape : {Shape::kServer, Shape::kCluster}) {
+    OnSite(shape, [](ModelSite& site, ModelNode& node) {
+      site.is_directory = site.has_lost_objects = true;
+      StartAndSettle(site);
+      site.Pass(30);
+      node.archiver->RequestCompleteBase();
+      site.Pass(5);
+      site.Pass(15, Load::kIdle);
+      const std::vector<std::string> names = site.bucket.Names(SegmentsFolder(node.log_id()));
+      for (std::size_t i = names.size() / 2; i < names.size(); ++i) site.bucket.Remove(names[i]);
+      site.Pass(200, Load::kIdle);
+      EXPECT_THAT(node.archiver->status().problem, HasSubstr("the next write lets"));
+      site.Pass(200);
+      site.Pass(3, Load::kIdle);
+      EXPECT_EQ(node.archiver->status().problem, "");
+      site.CheckNothingIsMissing();
+    });
+  }
+}
+
+// A mount during the first base leaves the pieces on one volume, and the record on the other.
+TEST(ArchiverTest, DirectoryThatKeepsOnlyARecordGetsACompleteBase) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    site.is_directory = site.has_lost_objects = true;
+    StartAndSettle(site);
+    for (const std::string& name : site.bucket.Names()) {
+      if (name != BaseName(node.log_id(), 1)) site.bucket.Remove(name);
+    }
+    site.Pass(70, Load::kIdle);
+    site.CheckNothingIsMissing();
+  });
+}
+
 // Replaces all objects at once, as a mount does, and returns the earlier ones.
 Contents Mount(ModelSite& site, const Contents& volume) {
   Contents hidden = site.bucket.Objects();
@@ -465,12 +523,14 @@ void MountAfterTheStart(Shape shape, std::uint64_t seconds, Load load_after_moun
     site.is_directory = true;
     StartAndSettle(site);
     site.Pass(20);
+    node.archiver->RequestCompleteBase();
+    site.Pass(10);
     site.Pass(3, Load::kIdle);
     for (SiteNode& one : site.nodes) ModelSite::Kill(one);
     const Contents volume = Mount(site, {});
+    site.WriteAtRandom(site.leader());
     site.StartAll();
     site.Pass(seconds);
-    site.WriteAtRandom(site.leader());
     site.Pass(3, Load::kIdle);
     Mount(site, volume);
     std::uint64_t reports_without_base = 0;

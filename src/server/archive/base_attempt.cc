@@ -24,6 +24,12 @@ void RemoveBaseCheckpoint(const WriterContext& context) {
     context.logger.Warning("removing the archive's checkpoint: " + removed.error().message());
 }
 
+Error SegmentWasDeleted(std::uint64_t position) {
+  return {Code::kBusy, fmt::format("the segment for position {} has been deleted: the next write "
+                                   "lets the server continue",
+                                   position)};
+}
+
 }  // namespace
 
 Status CheckpointGuard::Start() {
@@ -108,11 +114,13 @@ Result<BaseRecord> BaseAttempt::MakeBase() {
   // An upload that has listed the files during their removal succeeds, but is incomplete.
   RETURN_IF_ERROR(guard_.outcome());
   const std::optional<BaseRecord>& previous = upload_.previous();
-  if (previous && (previous->position > place.position || previous->segment > place.segment)) {
+  if (previous && previous->position > place.position) {
     return Error(Code::kConflict,
                  fmt::format("base {} at position {} has overtaken the checkpoint at position {}",
                              previous->number, previous->position, place.position));
   }
+  // A later position is in an earlier segment only if lost segments have been replaced.
+  if (previous && previous->segment > place.segment) return SegmentWasDeleted(previous->position);
   BaseRecord record;
   RETURN_IF_ERROR(Retry([&]() -> Status {
     ASSIGN_OR_RETURN(record, upload_.Record(place));
@@ -160,11 +168,7 @@ Status BaseAttempt::AwaitHead(std::uint64_t position) {
 
 Status BaseAttempt::PlaceInLog(BasePlace& place) const {
   ASSIGN_OR_RETURN(const std::optional<SegmentHeader> covering, catalog_.Covering(place.position));
-  if (!covering) {
-    return Error(Code::kBusy, fmt::format("the segment for position {} has been deleted: the next "
-                                          "write lets the server continue",
-                                          place.position));
-  }
+  if (!covering) return SegmentWasDeleted(place.position);
   if (covering->is_gap() && covering->last.position > place.position)
     return Error(Code::kConflict, "the checkpoint is inside a gap");
   place.segment = covering->after.position;

@@ -328,6 +328,7 @@ void ModelSite::CheckGap(const SiteNode& writer, const SegmentHeader& gap) {
 }
 
 void ModelSite::CheckRecords(LogId log) const {
+  if (has_lost_objects) return;
   const Contents objects = bucket.Objects();
   for (const auto& object : objects) {
     if (!ParseBaseName(log, object.first)) continue;

@@ -107,6 +107,7 @@ class ModelSite {
   std::uint64_t copy_one_in = 0;       // how often a change is followed by a copy of the bucket
   std::uint64_t bucket_bytes_max = 0;  // A bucket of this size is full. 0 means no limit.
   bool is_directory = false;           // see ArchiverOptions
+  bool has_lost_objects = false;       // The test has removed some, so property 2 does not hold.
   Hazards hazards;
 
  private:

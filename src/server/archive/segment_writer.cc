@@ -196,7 +196,7 @@ Status SegmentWriter::ForgetLostHead() {
   // Another node may have pruned the head, but only after a base that starts in a later segment.
   const Result<std::optional<BaseRecord>> base = catalog_.NewestBase();
   if (!base.ok() && base.error().code() != Code::kCorruption) return base.error();
-  if (base.ok() && *base && (*base)->segment > head_->after.position) return OkStatus();
+  if (base.ok() && *base && (*base)->segment >= head_->last.position) return OkStatus();
 
   context_.logger.Warning(fmt::format(
       "{} no longer has the last segment, which ended at position {}, probably because a volume "
@@ -204,10 +204,12 @@ Status SegmentWriter::ForgetLostHead() {
       "`beach backup verify`",
       context_.store.url(), head_->last.position));
   Adopt(std::nullopt);
-  context_.state.Update([](WriterFacts& facts) {
+  context_.state.Update([&](WriterFacts& facts) {
     facts.log = {.id = facts.log.id,
                  .outside_changes = facts.log.outside_changes,
                  .wanted_position = facts.log.wanted_position};
+    // The newest base may have lost its segment or its pieces too.
+    if (leads_) ++facts.requests.made;
   });
   is_registered_ = false;
   // The registration would bring back a sealed log that has expired.
@@ -528,7 +530,8 @@ Status SegmentWriter::Upload() {
   if (lacks_head || IsHeadOld()) {
     const std::optional<SegmentHeader> before = head_;
     RETURN_IF_ERROR(RereadLog());
-    if (head_ != before) return OkStatus();
+    // A head that was lost and has returned is the same, but the segments are no longer ready.
+    if (head_ != before || ready_.empty()) return OkStatus();
   }
   ASSIGN_OR_RETURN(const objects::Creation creation, CreateWhilePacking());
   // After a long pause, the name may have been free only because it was pruned.
@@ -539,7 +542,7 @@ Status SegmentWriter::Upload() {
   const std::optional<SegmentHeader> before = head_;
   const std::uint64_t after = ready_.front().encoded.header.after.position;
   RETURN_IF_ERROR(ReadHead());
-  if (head_ != before) return OkStatus();
+  if (head_ != before || ready_.empty()) return OkStatus();
   return Error(Code::kIoError, SegmentName(catalog_.log(), after) +
                                    ": the store has this object, but does not list it");
 }

@@ -61,6 +61,7 @@ class SegmentWriter {
   // Returns whether the store is a directory that no longer has the head.
   Result<bool> DirectoryLacksHead() const;
   // Forgets what is known about the log if a directory lacks the head, unless that was pruned.
+  // The leader then also requests a complete base.
   Status ForgetLostHead();
   // Makes the first of the ready segments the head.
   void Advance();
