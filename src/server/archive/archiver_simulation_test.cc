@@ -203,7 +203,9 @@ void CheckHistoryIsBounded(ModelSite& site) {
 // An idle site makes one more base, prunes all others as they expire, and then sends no request
 // to a bucket.
 void CheckIdleSiteIsSilent(ModelSite& site) {
-  site.Pass((site.schedule.keep_nanos + 4 * site.schedule.base_interval_nanos) / kSecond,
+  // A node that keeps losing its bases to another one pauses for up to 300 s. Only then does it see
+  // the last base, and begin to measure its age.
+  site.Pass(300 + (site.schedule.keep_nanos + 4 * site.schedule.base_interval_nanos) / kSecond,
             Load::kIdle);
   const LogSurvey survey = site.Survey();
   ASSERT_EQ(survey.bases.size(), 1u);
