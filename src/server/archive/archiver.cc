@@ -59,7 +59,10 @@ Result<bool> Archiver::Drain() {
     const bool is_stored = HasNoLagUpTo(facts.lag, latest.position) &&
                            !(facts.log.is_writer && facts.log.needs_base());
     // Until the head has been examined, the lag says nothing about an earlier process's writes.
-    if (is_stored && (facts.lag.set_nanos != 0 || !state_.problem().empty())) return true;
+    // A directory's head is examined again, because a mount may have replaced it.
+    const bool knows_head =
+        facts.lag.set_nanos != 0 && (facts.knows_stop || !options_.is_directory);
+    if (is_stored && (knows_head || !state_.problem().empty())) return true;
     if (context_.Nanos() >= *deadline_nanos_) return is_stored;
     context_.network.clock().SleepNanos(kArchiverStopPollNanos);
   }

@@ -66,7 +66,8 @@ struct ArchiverOptions {
   // A segment ends when it has reached this size.
   std::size_t segment_bytes = kSegmentBytes;
   // Says that the store is a directory. Its requests cost nothing, and a mount can replace all of
-  // its objects at any moment, so the archiver checks its head before each segment and while idle.
+  // its objects at any moment, so the archiver checks its head before each segment, while it is
+  // idle, and when it stops.
   bool is_directory = false;
   // The threads, which must outlive the archiver. If this is null, it starts its own.
   ArchiverThreads* threads = nullptr;

@@ -568,6 +568,24 @@ TEST(ArchiverTest, DirectoryThatIsMountedAfterTheStartGetsNoHole) {
   }
 }
 
+TEST(ArchiverTest, StopJustAfterAMountCompletesTheVolumeOrWarns) {
+  for (const Shape shape : {Shape::kServer, Shape::kCluster}) {
+    OnSite(shape, [](ModelSite& site, ModelNode& node) {
+      site.is_directory = true;
+      StartAndSettle(site);
+      for (SiteNode& one : site.nodes) ModelSite::Kill(one);
+      const Contents volume = Mount(site, {});
+      site.WriteAtRandom(site.leader());
+      StartAndSettle(site);
+      Mount(site, volume);
+      node.archiver->Stop();
+      // A node that no longer has the writes cannot wait for the others before it records a gap.
+      EXPECT_EQ(node.CountLines("may lack the latest writes"), node.id.is_cluster ? 1u : 0u);
+      if (!node.id.is_cluster) site.CheckNothingIsMissing();
+    });
+  }
+}
+
 TEST(ArchiverTest, DamagedDescriptionStopsNeitherItsLogNorANewTimeline) {
   OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     const std::string name = DescriptionName(node.log_id());

@@ -50,7 +50,8 @@ SegmentWriter::SegmentWriter(const WriterContext& context, SourceIdentity identi
 
 Result<std::uint64_t> SegmentWriter::Step() {
   const WriterFacts facts = context_.state.facts();
-  is_stopping_ = facts.is_stopping;
+  const bool was_stopping = std::exchange(is_stopping_, facts.is_stopping);
+  if (is_stopping_ && !was_stopping && context_.options.is_directory) knows_head_ = false;
   wanted_position_ = facts.log.wanted_position;
   interval_nanos_ = context_.options.schedule().interval_nanos;
   const bool has_led = std::exchange(leads_, context_.source.leads());
@@ -71,7 +72,10 @@ Result<std::uint64_t> SegmentWriter::Step() {
   if (had_backlog == backlog_.ok()) context_.state.Report(WriterTask::kBacklog, backlog_);
   Publish();
   if (stepped.ok()) {
-    context_.state.Update([&](WriterFacts& all) { all.requests.ready = facts.requests.made; });
+    context_.state.Update([&](WriterFacts& all) {
+      all.requests.ready = facts.requests.made;
+      all.knows_stop = is_stopping_;
+    });
     return next_step_nanos_;
   }
   knows_head_ = false;

@@ -91,6 +91,7 @@ struct WriterFacts {
   LagFacts lag;
   BaseRequests requests;
   bool is_stopping = false;  // Every node uploads its writes at once.
+  bool knows_stop = false;   // The thread of the segments has finished a step since `is_stopping`.
   bool is_finished = false;  // The shard is sealed, and the archive needs nothing more from it.
   bool uploads_base = false;
   std::uint64_t segments = 0;
