@@ -60,6 +60,12 @@ std::string Utf16(const std::string& text, const std::string& mark, bool low_fir
   return bytes;
 }
 
+std::string Repeated(const std::string& text, int count) {
+  std::string all;
+  for (int i = 0; i < count; ++i) all += text;
+  return all;
+}
+
 class TextInputTest : public ::testing::Test {
  protected:
   ~TextInputTest() override { std::filesystem::remove(path_); }
@@ -151,6 +157,55 @@ TEST_F(TextInputTest, Utf16WithoutAMarkIsRefusedWithTheCommandThatHelps) {
 TEST_F(TextInputTest, LinesOfOldMacsEndToo) {
   EXPECT_EQ(Read("conch\tspiral\rwhelk\tleft\r"), "conch\tspiral\nwhelk\tleft\n");
   EXPECT_EQ(Read("conch\tspiral\r\nwhelk\tleft\r\n"), "conch\tspiral\r\nwhelk\tleft\r\n");
+}
+
+TEST_F(TextInputTest, TheTextDependsNeitherOnTheSizeOfTheFileNorOnThatOfTheReads) {
+  // The lines have characters of one to four bytes, in UTF-8 and in both byte orders of UTF-16.
+  const std::string line = "k\t\xc3\xa9\xe8\xb2\x9d\xf0\x9f\x90\x9a";
+  const std::string low = "k\0\t\0\xe9\0\x9d\x8c\x3d\xd8\x1a\xdc\n\0"s;
+  const std::string high = "\0k\0\t\0\xe9\x8c\x9d\xd8\x3d\xdc\x1a\0\n"s;
+  const struct {
+    const char* form;
+    std::string start;
+    std::string line;
+    std::string wanted_line;
+  } kCases[] = {
+      {"Unix", "", line + "\n", line + "\n"},
+      {"Windows", "", line + "\r\n", line + "\r\n"},
+      {"a carriage return in each value", "", "k\ta\rb\n", "k\ta\rb\n"},
+      {"old Mac", "", line + "\r", line + "\n"},
+      {"old Mac with a mark", "\xef\xbb\xbf", line + "\r", line + "\n"},
+      {"UTF-16LE", "\xff\xfe", low, line + "\n"},
+      {"UTF-16BE", "\xfe\xff", high, line + "\n"},
+  };
+  for (const auto& c : kCases) {
+    // The large file is several times as long as the 256 KiB that TextInput reads at a time.
+    for (const int lines : {1, 100'000}) {
+      const std::string bytes = c.start + Repeated(c.line, lines);
+      const std::string wanted = Repeated(c.wanted_line, lines);
+      for (const std::size_t piece : {4099u, 1u << 20}) {
+        SCOPED_TRACE(::testing::Message() << c.form << ", " << lines << " lines, " << piece);
+        EXPECT_TRUE(Read(bytes, piece) == wanted);
+        EXPECT_TRUE(Read(Zstd(bytes), piece) == wanted) << "compressed";
+      }
+    }
+  }
+}
+
+TEST_F(TextInputTest, APairOfSurrogatesMaySpanTwoPiecesOfTheFile) {
+  // Wherever a piece ends, it does so inside a pair in one of the two files.
+  for (const std::string& first_line : {"\n"s, "a\n"s}) {
+    EXPECT_TRUE(Read(Utf16(first_line, "\xff\xfe", true) + Repeated("\x3d\xd8\x1a\xdc", 200'000)) ==
+                first_line + Repeated("\xf0\x9f\x90\x9a", 200'000));
+  }
+}
+
+TEST_F(TextInputTest, HalfACharacterIsReportedWithItsOffsetInALargeFile) {
+  const std::string start = Utf16(Repeated("k\tv\n", 100'000), "\xff\xfe", true);
+  for (const std::string& units : {"\x1a\xdc\x1a\xdc"s, "\x3d\xd8\x3d\xd8"s, "\x3d\xd8\x00\xe0"s}) {
+    EXPECT_THAT(Read(start + units), HasSubstr("offset 800002: expected UTF-16"));
+  }
+  EXPECT_THAT(Read(start + "\x3d\xd8"), HasSubstr("cut short within a character"));
 }
 
 TEST_F(TextInputTest, WhatOnlyOtherProgramsReadIsNamed) {
