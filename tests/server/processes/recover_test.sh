@@ -43,11 +43,23 @@ check "patterns and keys add up" "*would restore 4 keys, remove 0*" \
   recover "${accident[@]}" --match 'user:[12]' --match 'l*' --key '[a,b]'
 check "kinds of change" "*would restore 2 keys, remove 1*" recover "${accident[@]}" --only deleted --only created
 check "the other kinds are counted" "*--only leaves out 5 keys*" recover "${accident[@]}" --only deleted
+check "only changed keys" "*would restore 4 keys, remove 0*" recover "${accident[@]}" --only changed
+check "a dry run in JSON" '{"keys":??,*"dry_run":true,"complete":true,"restored":6,"removed":1,*' recover "${accident[@]}" --json
+check "a dry run with --read-only" "*would restore 6 keys*" recover "${accident[@]}" --read-only
+check "--read-only with --yes" "*only a dry run*<exit 2>" recover "${accident[@]}" --read-only --yes
+check "--key is no pattern" "*no selected key*" recover "${accident[@]}" --key 'user:*'
+check "the keys' own database as the target" "*own database*<exit 2>" recover "${accident[@]}" --database 0 --into-database 0
+check "unless there is a prefix" "*would restore 6 keys, remove 0*" \
+  recover "${accident[@]}" --database 0 --into-database 0 --into-prefix old:
+check "a target for all databases" "*requires --database*<exit 2>" recover "${accident[@]}" --into-database 5
 check "another database" "*no selected key*" recover "${accident[@]}" --database 3
 check "another target" "*restored  db 5  old:user:2 *restored 3 keys, removed 0*" \
   recover "${accident[@]}" --match 'user:*' --database 0 --into-database 5 --into-prefix old: --ttl none --list --yes
 check "has the old values" "ada bob" cli -n 5 MGET old:user:1 old:user:2
 check "without TTLs" -1 cli -n 5 HTTL old:user:3 FIELDS 1 name
+cli -n 5 SET old:user:2 oops > /dev/null
+check "a target is not overwritten, even if it has the value of --to" "conflict  db 5  old:user:2 *<exit 1>" \
+  recover "${accident[@]}" --key user:2 --database 0 --into-database 5 --into-prefix old: --yes
 
 cli SET user:2 newer > /dev/null
 check "a conflict" '{"keys":? {"outcome":"conflict","database":0,"key":"user:2",*"restored":5,"removed":1,*"conflicts":1,*<exit 1>' \
@@ -97,10 +109,17 @@ check "in every database" third cli -n 3 GET user:1
 check "the server is sound" "all is well*" beach --connect "127.0.0.1:$port" verify
 check "the abandoned stage is hidden" "14 records*" beach --db db count
 
+cli -n 9 EVAL 'for i = 1, 5000 do redis.call("SET", "many" .. i, i) end' 0 > /dev/null
+many=$(position)
+cli -n 9 FLUSHDB > /dev/null
+check "more keys than fit into a batch" "*restored 5,000 keys, removed 0; 0 conflicts" recover --from "$many" --to "$(position)" --yes
+check "are all back" 5000 cli -n 9 DBSIZE
+
 check "no server" "*--connect is required*<exit 2>" beach backup recover archive "${accident[@]}"
 check "no end" "*--to is required*<exit 2>" recover --from "$good"
 check "the future" "*in the future*<exit 2>" recover --from "$good" --to 2999-01-01T00:00:00Z
 check "a position beyond the end" "*<exit 2>" recover --from "$good" --to "${bad}000"
+check "a reversed interval" "*<exit 2>" recover --from "$bad" --to "$good"
 check "an empty prefix" "*must not be empty*<exit 2>" recover "${accident[@]}" --into-prefix ''
 check "--select" "*use --database*<exit 2>" recover "${accident[@]}" --select 0
 check "in history" "*use --database*<exit 2>" beach --connect "127.0.0.1:$port" --select 3 backup history archive user:1
@@ -113,8 +132,12 @@ await_line log 'has base 1'
 check "another server" "*another timeline*--allow-other-timeline*<exit 2>" recover "${flush[@]}" --yes
 check "on request" "*restored 14 keys*" recover "${flush[@]}" --yes --allow-other-timeline
 stop_beachd TERM
+start_beachd log --dir unarchived
+check "a server without an archive" "*writes no archive*<exit 2>" recover "${flush[@]}" --yes
+stop_beachd TERM
 beach backup restore archive restored > /dev/null
 start_beachd log --dir restored --archive archive
 await_line log 'has base 1'
+check "positions of the earlier timeline" "*another timeline*<exit 2>" recover "${flush[@]}"
 check "the history after a restore" "*no write*has other timelines*" beach backup history archive user:2
 [ "$failures" = 0 ]
