@@ -1,6 +1,8 @@
 """Tests that `beach compare` judges what clients can read."""
 
-from servers import MigrationTest, wait_until
+import re
+
+from servers import MigrationTest, Server, wait_until
 
 
 class CompareTest(MigrationTest):
@@ -31,3 +33,49 @@ class CompareTest(MigrationTest):
         self.assertIn("no differences", self.beach(*compare, 30))
         target("PERSIST", "string")
         self.assertIn("unset in BeachDB", self.beach(*compare, 30, code=1))
+
+    def test_a_difference_is_found_on_any_page_and_on_either_side(self) -> None:
+        source, target = self.redis(), self.beachd()
+        # Each entry gives the command that adds element {i}, and those that spoil it but keep the length.
+        kinds = {
+            "string": ("SETRANGE {key} {byte} a", "SETRANGE {key} {byte} b"),
+            "list": ("RPUSH {key} {i}", "LSET {key} {i} other"),
+            "score": ("ZADD {key} {i} m{i}", "ZINCRBY {key} 0.5 m{i}"),
+            "member": ("ZADD {key} {i} m{i}", "ZREM {key} m{i}|ZADD {key} {i} other"),
+            "set": ("SADD {key} m{i}", "SREM {key} m{i}|SADD {key} other"),
+            "value": ("HSET {key} f{i} 1", "HSET {key} f{i} 2"),
+            "field-ttl": ("HSET {key} f{i} 1", "HEXPIRE {key} 9000 FIELDS 1 f{i}"),
+            "owner": ("XADD {key} 1-{i} a 1", "XCLAIM {key} group other 0 1-{i}"),
+        }
+        # A page has 128 elements, or 64 KiB of a string.
+        keys = {f"{kind}-{i}": (kind, i) for kind in kinds for i in (0, 127, 128, 256)}
+
+        def run(server: Server, steps: list[tuple[str, str, int]]) -> None:
+            pipeline = server.client().pipeline(transaction=False)
+            for text, key, i in steps:
+                for command in text.format(key=key, i=i, byte=i * 512 + (511 if i == 127 else 0)).split("|"):
+                    pipeline.execute_command(*command.split())
+            pipeline.execute()
+
+        run(source, [(kinds[kind][0], key, i) for key, (kind, _) in keys.items() for i in range(257)])
+        read = "XGROUP CREATE {key} group 0|XREADGROUP GROUP group worker STREAMS {key} >"
+        run(source, [(read, key, 0) for key in keys if key.startswith("owner")])
+        source("SAVE")
+        compare = ("--connect", target.socket, "compare", source.socket)
+        for spoiled in (target, source):
+            self.beach("--connect", target.socket, "load", "redis.rdb")
+            self.assertIn("no differences", self.beach(*compare))
+            run(spoiled, [(kinds[kind][1], key, i) for key, (kind, i) in keys.items()])
+            self.assertCountEqual(re.findall("key '(.*?)':", self.beach(*compare, code=1)), keys)
+
+    def test_an_element_at_the_end_of_only_one_side_is_found(self) -> None:
+        source, target = self.redis(), self.beachd()
+        forms = ("APPEND {} {}", "RPUSH {} {}", "SADD {} {}", "HSET {} {} 1", "ZADD {} 1 {}", "XADD {} {} a 1")
+        keys = []
+        for number, form in enumerate(forms):
+            for side, longer in (("redis", source), ("beachd", target)):
+                keys.append(f"{side}-{number}")
+                for server, element in ((source, 1), (target, 1), (longer, 2)):
+                    server(*form.format(keys[-1], element).split())
+        said = self.beach("--connect", target.socket, "compare", source.socket, code=1)
+        self.assertCountEqual(re.findall("key '(.*?)':", said), keys)

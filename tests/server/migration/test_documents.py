@@ -4,6 +4,7 @@ import json
 import struct
 
 import redis
+from redis_bytes import commands, expiry, rdb, string
 from scripted_redis import ScriptedRedis
 from servers import MigrationTest, Server, wait_until
 
@@ -11,10 +12,6 @@ ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 SCHEMA = ["ON", "JSON", "PREFIX", "1", "doc:", "SCHEMA", "$.kind", "AS", "kind", "TAG"]
 DATABASES = (0, 15)
 FUTURE_MS = 9_999_999_999_000
-
-
-def string(text: bytes) -> bytes:
-    return b"\x80" + struct.pack(">I", len(text)) + text
 
 
 def module(name: str, version: int) -> bytes:
@@ -26,21 +23,6 @@ def module(name: str, version: int) -> bytes:
 
 def module_key(key: bytes, text: bytes, name: str = "ReJSON-RL", version: int = 3) -> bytes:
     return b"\x07" + string(key) + module(name, version) + b"\x05" + string(text) + b"\x00"
-
-
-def expiry(unix_ms: int) -> bytes:
-    return b"\xfc" + struct.pack("<Q", unix_ms)
-
-
-def rdb(*items: bytes) -> bytes:
-    return b"REDIS0012" + b"".join(items) + b"\xff" + bytes(8)
-
-
-def commands(*lines: str) -> bytes:
-    def encode(words: list[bytes]) -> bytes:
-        return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-
-    return b"".join(encode(line.encode().split()) for line in lines)
 
 
 INDEXES_OF_REDIS = b"\xf7" + module("ft_index0", 25) + b"\x02\x01\x02\x01\x05" + string(b"private") + b"\x00"

@@ -163,6 +163,24 @@ class FollowTest(MigrationTest):
         self.assertEqual(sorted(target("HKEYS", "h")), [b"extended", b"old"])
         self.assertIn(target("HTTL", "restored", "FIELDS", 1, "extended")[0], range(1, 1001))
 
+    def test_a_snapshot_keeps_a_field_that_redis_has_not_expired_yet(self) -> None:
+        source, target = self.redis("redis", "--enable-debug-command", "yes"), self.beachd()
+        if source("COMMAND", "INFO", "HPEXPIRE") == [None]:
+            self.skipTest("this Redis has no TTLs of hash fields")
+        source("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        source("HSET", "h", "overdue", 1, "kept", 1)
+        source("HPEXPIRE", "h", 20, "FIELDS", 1, "overdue")
+        source("SET", "timer", 1, "PX", 20)
+        wait_until("the TTL has passed", lambda: not source("EXISTS", "timer"))
+        # The second snapshot replaces a key, and is therefore saved in a file first.
+        for _ in range(2):
+            follower = self.follow(source, target, "--replace")
+            follower.catch_up()
+            follower.kill()
+            self.assertEqual(sorted(target("HKEYS", "h")), [b"kept", b"overdue"])
+            self.beach("--connect", target.socket, "follow", "--detach")
+            self.assertEqual(target("HKEYS", "h"), [b"kept"])
+
     def test_a_write_that_cannot_be_applied_stops_the_follower_before_it(self) -> None:
         source, target = self.redis(), self.beachd("beachd", "--max-value-size", "64kb")
         follower = self.follow(source, target)

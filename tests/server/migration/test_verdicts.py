@@ -82,6 +82,22 @@ class NewSnapshotTest(MigrationTest):
             self.beach("--connect", target.socket, "follow", source.socket, "--finish", "--replace")
             self.assertEqual(contents(target), contents(source))
 
+    def test_an_empty_snapshot_of_the_same_history_needs_replace(self) -> None:
+        source, target = self.redis("redis", "--repl-backlog-size", "16kb"), self.beachd()
+        source("SET", "early", 1)
+        follower = self.follow(source, target)
+        follower.catch_up()
+        follower.kill()
+        wait_until("Redis has dropped the replica", lambda: source.info("connected_slaves") == "0")
+        self.outrun_backlog(source)
+        source("FLUSHALL")
+        said = self.beach("--connect", target.socket, "follow", source.socket, "--finish", code=2)
+        self.assertRegex(said, "snapshot of Redis is empty.*--replace")
+        self.assertEqual(target("KEYS", "*"), [b"early"])
+        self.assertEqual(list(self.work.glob("beach-snapshot-*")), [])
+        self.follow(source, target, "--replace").catch_up()
+        self.assertEqual(target("DBSIZE"), 0)
+
     def test_replace_does_not_apply_to_a_redis_that_has_restarted_since(self) -> None:
         source, target = self.redis("redis", "--repl-backlog-size", "16kb"), self.beachd()
         source("SET", "early", 1)
