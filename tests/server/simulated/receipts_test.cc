@@ -1,28 +1,15 @@
-// Tests which commands get receipts, what confirms them, and how their jobs return.
+// Tests which commands get receipts, and what confirms them.
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "service/jobs/job_options.h"
-#include "tests/server/simulated/sim_server.h"
+#include "tests/server/simulated/receipt_steps.h"
 
 namespace beachdb::server_test {
 namespace {
-
-constexpr std::uint64_t kUntilReturnMs = 22'000;
-
-void UseJobQueues(SimServer& sim) {
-  sim.settings.job_queues = "q*";
-  sim.CutPower();
-}
-
-// Closes the connection with an unread reply, which resets it.
-void ResetConnection(SimServer& sim, RespClient client) {
-  for (std::string_view ping = "PING\n"; !ping.empty();)
-    ping.remove_prefix(*client.stream().Write(ping));
-  sim.Pass();
-}
 
 TEST(JobQueuesOptionTest, EachEntrySelectsTheKeysOfItsLibrary) {
   const auto queues =
@@ -36,6 +23,28 @@ TEST(JobQueuesOptionTest, EachEntrySelectsTheKeysOfItsLibrary) {
     EXPECT_FALSE(queues->Matches(key)) << key;
   for (const char* text : {"sidekick", "jobs", "key:", "celery:", "rq,,huey"})
     EXPECT_FALSE(service::JobQueues::Parse(text).ok()) << text;
+}
+
+TEST(JobQueuesOptionTest, ANameIsLiteralAndAnEntryWithAWildcardIsAPattern) {
+  const struct {
+    const char *text, *selected, *other;
+  } kCases[] = {{"key:a?", "a?", "ab"},
+                {"key:[ab]", "[ab]", "a"},
+                {"key:a\\b", "a\\b", "ab"},
+                {"key:a:b", "a:b", "b"},
+                {" key:a , rq ", "a", "a "},
+                {"a?", "ab", "abc"},
+                {"[ab]", "b", "[ab]"},
+                {"celery:*", "celery:mail", "mail"},
+                {"celery:a", "a\006\0269", "celery"}};
+  for (const auto& [text, selected, other] : kCases) {
+    const auto queues = service::JobQueues::Parse(text);
+    ASSERT_TRUE(queues.ok()) << text;
+    EXPECT_TRUE(queues->Matches(selected)) << text;
+    EXPECT_FALSE(queues->Matches(other)) << text;
+  }
+  EXPECT_TRUE(service::JobQueues::Parse(std::string(4095, 'q') + "*").ok());
+  EXPECT_FALSE(service::JobQueues::Parse(std::string(4096, 'q') + "*").ok());
 }
 
 // ---- which commands get receipts ----------------------------------------------------------------
@@ -76,6 +85,10 @@ SIM_TEST(ReceiptsTest, AllThatACommandHasTakenReturnsAfterAPowerCut) {
       InScript("r('DEL', 'none') r('ZREM', 'qz', 'b', 'none') return 'b'"),
       InScript("r('ZREMRANGEBYSCORE', 'qz', 0, 3) return {'b', 'a'}"),
       InScript("r('ZREMRANGEBYRANK', 'qz', 0, -1) return {'a', 'b', 'c'}"),
+      InScript("return {r('RPOP', 'ql'), r('RPOP', 'ql', 2)}"),
+      InScript("return {r('ZPOPMIN', 'qz'), r('ZPOPMAX', 'qz')}"),
+      InScript("r('PUBLISH', 'news', 1) r('LPOP', 'none') return r('LPOP', 'ql')"),
+      InScript("redis.pcall('INCR', 'ql') return r('LPOP', 'ql')"),
       InScript("r('SREM', 'qs', 2, 7) return '2'")};
   for (const std::uint64_t inline_elements : {128, 0}) {
     settings.inline_elements = inline_elements;
@@ -111,6 +124,11 @@ SIM_TEST(ReceiptsTest, MovesTransactionsAndCleanupsGetNoReceipt) {
       InScript("r('SADD', 'taken', r('LPOP', 'ql')) return 'a'"),
       InScript("return {r('LPOP', 'ql'), r('RPOP', 'ql')}"),
       InScript("return {r('LPOP', 'ql'), r('SPOP', 'qs')}"),
+      InScript("return {r('LPOP', 'ql'), r('LPOP', 'other')}"),
+      InScript("return {r('LPOP', 'other'), r('LPOP', 'ql')}"),
+      InScript("return {r('LPOP', 'ql'), r('EXPIRE', 'ql', 999)}"),
+      InScript("return {r('LPOP', 'ql'), r('RPUSH', 'ql', 'a')}"),
+      InScript("r('LPOP', 'ql', 2) return {'a', 'a'}"),
       InScript("r('LTRIM', 'ql', 1, 1) return {'a', 'c'}")};
   for (const std::string& command : commands) {
     Ask(kFillQueues);
@@ -120,18 +138,6 @@ SIM_TEST(ReceiptsTest, MovesTransactionsAndCleanupsGetNoReceipt) {
     ASSERT_EQ(service().jobs.written + service().jobs.omitted, 0u) << command;
   }
   EXPECT_THAT(logged, HasSubstr("the key 'other', which gets no receipts"));
-}
-
-SIM_TEST(ReceiptsTest, APopBeyondTheLimitSucceedsAndIsCounted) {
-  UseJobQueues(*this);
-  std::vector<std::string> push(1003, "x");
-  push[0] = "RPUSH";
-  push[1] = "q";
-  Client client = Native();
-  for (int i = 0; i < 100; ++i) Connect().AskWords(push);
-  EXPECT_EQ(client.Call({"LPOP", "q", "100001"}).items.size(), 100'001u);
-  EXPECT_EQ(service().jobs.omitted, 1u);
-  EXPECT_THAT(logged, HasSubstr("jobs of 'q' were taken without a receipt"));
 }
 
 SIM_TEST(ReceiptsTest, APopThatRunsAgainHasOneTicket) {
@@ -154,24 +160,57 @@ SIM_TEST(ReceiptsTest, OnlyTheNextRequestOfTheSameKindOrQuitConfirms) {
     bool confirms;
   } kCases[] = {{"LPOP ql", "LPOP ql", true},
                 {"LPOP ql", "BRPOP none q2 0.01", true},
+                {"LPOP ql", "ZMPOP 2 none qz MIN", true},
+                {"LPOP ql", "SPOP qs", true},
+                {"LPOP ql", "CONFIG SET job-queues key:other\nLPOP ql", true},
                 {"LPOP ql", "QUIT", true},
+                {"LPOP ql", "LPOP", false},
+                {"LPOP ql", "RESET", false},
                 {"LPOP ql", "LPOP other", false},
                 {"LPOP ql", "GET a\nSET a 1\nLLEN ql", false},
                 {"LPOP ql", "MULTI\nLPOP ql\nEXEC", false},
                 {"LPOP ql", script, false},
                 {script, script, true},
                 {script, "QUIT", true},
+                {script, "EVAL return 2 other ql", true},
                 {script, "LPOP ql", false},
+                {script, "EVAL_RO return 1 ql", false},
+                {script, "SELECT 1\n" + script, false},
+                {script, "MULTI\n" + script + "\nEXEC", false},
                 {script, "EVAL return 1 q2", false}};
-  for (const auto& [takes, next, confirms] : kCases) {
-    Ask("FLUSHALL\nRPUSH ql a");
-    RespClient worker = Connect();
-    EXPECT_EQ(worker.Ask(takes), R"("a")");
-    worker.Ask(next);
-    Pass();
-    CutPower();
+  for (const std::string select : {"SELECT 0\n", "SELECT 15\n"}) {
+    for (const auto& [takes, next, confirms] : kCases) {
+      RespClient worker = Connect();
+      worker.Ask(select + "CONFIG SET job-queues q*\nFLUSHALL\nRPUSH ql a");
+      EXPECT_EQ(worker.Ask(takes), R"("a")");
+      worker.Ask(next);
+      Pass();
+      CutPower();
+      Pass(kUntilReturnMs);
+      EXPECT_EQ(Ask(select + "LLEN ql"), confirms ? "OK, 0" : "OK, 1")
+          << select << takes << ", then " << next;
+    }
+  }
+}
+
+SIM_TEST(ReceiptsTest, QuitTheHoldTimeAndACloseEachConfirmAllReceiptsOfTheConnectionOnce) {
+  constexpr std::uint64_t kPops = 600;  // One BEACH.CONFIRM cannot take them all.
+  std::string lines = "PING";
+  for (const std::string select : {"\nSELECT 0", "\nSELECT 9"}) {
+    lines += select + "\nRPUSH ql a\n" + InScript("return r('LPOP', 'ql')");
+    for (std::uint64_t i = 0; i < kPops; ++i) lines += "\nRPUSH q a\nLPOP q";
+  }
+  for (const std::string event : {"quit", "hold", "close"}) {
+    SCOPED_TRACE(event);
+    UseJobQueues(*this);
+    std::optional worker(Connect());
+    worker->Ask(lines);
+    ASSERT_GT(service().jobs.open, kPops);
+    if (event == "quit") worker->Ask("QUIT");
+    if (event != "hold") worker.reset();
     Pass(kUntilReturnMs);
-    EXPECT_EQ(Ask("LLEN ql"), confirms ? "0" : "1") << takes << ", then " << next;
+    EXPECT_EQ(service().jobs.confirmed, 2 * (kPops + 1));
+    EXPECT_EQ(service().jobs.returned + service().jobs.late + service().jobs.open, 0u);
   }
 }
 
@@ -212,7 +251,7 @@ SIM_TEST(ReceiptsTest, TheHoldTimeConfirmsOnlyAReplyThatHasArrivedInFull) {
 
 SIM_TEST(ReceiptsTest, ACloseConfirmsOnlyIfItIsCleanAndTrusted) {
   UseJobQueues(*this);
-  Ask("RPUSH q clean reset unread");
+  Ask("RPUSH q clean reset unread early");
   EXPECT_EQ(Ask("LPOP q"), R"("clean")");
   RespClient reset = Connect();
   reset.Ask("LPOP q");
@@ -226,8 +265,18 @@ SIM_TEST(ReceiptsTest, ACloseConfirmsOnlyIfItIsCleanAndTrusted) {
     unread.stream().EndWriting();
     Pass(500);
   }
+  {
+    RespClient early = Connect();  // It closes its side before the reply, and then reads that.
+    log.HoldTurns();
+    early.Send("LPOP q");
+    Pass();
+    early.stream().EndWriting();
+    Pass();
+    log.Release();
+    EXPECT_EQ(early.Read(), R"("early")");
+  }
   Pass(kUntilReturnMs);
-  EXPECT_EQ(Ask("SORT q ALPHA"), R"(["reset" "unread"])");
+  EXPECT_EQ(Ask("SORT q ALPHA"), R"(["early" "reset" "unread"])");
   Pass();
   EXPECT_EQ(service().metrics.connections, 0u);
 
@@ -235,7 +284,7 @@ SIM_TEST(ReceiptsTest, ACloseConfirmsOnlyIfItIsCleanAndTrusted) {
   CutPower();
   Ask("LPOP q");
   Pass(kUntilReturnMs);
-  EXPECT_EQ(Ask("LLEN q"), "2");
+  EXPECT_EQ(Ask("LLEN q"), "3");
 }
 
 SIM_TEST(ReceiptsTest, ACloseConfirmsAJobOfRqOnlyIfItWasStarted) {
@@ -249,6 +298,35 @@ SIM_TEST(ReceiptsTest, ACloseConfirmsAJobOfRqOnlyIfItWasStarted) {
   }
   Pass(kUntilReturnMs);
   EXPECT_EQ(Ask("LRANGE rq:queue:a 0 -1"), R"(["dropped"])");
+}
+
+SIM_TEST(ReceiptsTest, OnlyAZaddToItsRegistryStartsAJobOfRqAndALaterResetDoesNotMatter) {
+  const struct {
+    const char *request, *trusts_close;
+    bool confirms;
+  } kCases[] = {{"ZADD rq:wip:a 1 job", "yes", true},
+                {"zadd rq:wip:a 1 job", "yes", true},
+                {"ZADD rq:wip:a 1 job", "no", false},
+                {"ZREM rq:wip:a job", "yes", false},
+                {"ZADD rq:finished:a 1 job", "yes", false}};
+  for (const auto& [request, trusts_close, confirms] : kCases) {
+    for (const bool resets : {false, true}) {
+      Ask(std::string("CONFIG SET job-queues rq job-queues-trust-close ") + trusts_close);
+      {
+        RespClient worker = Connect();
+        worker.Ask("RPUSH rq:queue:a job\nLPOP rq:queue:a");
+        worker.Ask(request);
+        for (std::string_view ping = resets ? "PING\n" : ""; !ping.empty();)
+          ping.remove_prefix(*worker.stream().Write(ping));
+        Pass();
+        worker.stream().EndWriting();
+        Pass(100);
+      }
+      Pass(kUntilReturnMs);
+      EXPECT_EQ(Ask("DEL rq:queue:a"), confirms ? "0" : "1")
+          << request << ", trust: " << trusts_close << ", reset: " << resets;
+    }
+  }
 }
 
 SIM_TEST(ReceiptsTest, AClientThatGivesUpOnALaterRequestConfirmsNothing) {
@@ -300,6 +378,37 @@ SIM_TEST(ReceiptsTest, AFailedWriteOnAnotherConnectionOverridesACloseAndASchedul
   EXPECT_EQ(scheduler.Ask(script), "[]");
   Pass(kUntilReturnMs);
   EXPECT_EQ(Ask("EXISTS ql qz"), "2");
+}
+
+SIM_TEST(ReceiptsTest, OnlyAFailedPushToAJobQueueOverridesTheNextRequestAndOnlyOfAScheduler) {
+  UseJobQueues(*this);
+  settings.deadline = 100 * service::kMillisecond;
+  const std::string scheduler = InScript("return r('ZPOPMIN', 'qz')");
+  for (const std::string failed : {"RPUSH q2 a", "RPUSH other a", "LPOP q3"}) {
+    for (const std::string& takes :
+         {scheduler, InScript("return r('LPOP', 'ql')"), std::string("ZPOPMIN qz")}) {
+      Ask("FLUSHALL\nRPUSH ql a\nZADD qz 1 a");
+      RespClient worker = Connect();
+      worker.Ask(takes);
+      log.HoldTurns();
+      EXPECT_EQ(Ask(failed), RespClient::kClosed);
+      log.Release();
+      worker.Ask(takes);
+      Pass(kUntilReturnMs);
+      EXPECT_EQ(Ask("EXISTS ql qz"), takes == scheduler && failed == "RPUSH q2 a" ? "2" : "1")
+          << takes << ", then " << failed;
+    }
+  }
+}
+
+SIM_TEST(ReceiptsTest, EachRefusalOfAPipelineGetsThePrefixThatLibrariesKnow) {
+  UseJobQueues(*this);
+  settings.deadline = 100 * service::kMillisecond;
+  log.HoldBarriers();
+  RespClient client = Connect();
+  client.Send("GET a\nGET b\nGET c");
+  for (int i = 0; i < 3; ++i) EXPECT_THAT(client.Read(), StartsWith("-LOADING TRYAGAIN the"));
+  EXPECT_EQ(client.Ask("PING"), "PONG");
 }
 
 SIM_TEST(ReceiptsTest, AValueThatLooksLikeARefusalIsNotOne) {
@@ -414,77 +523,6 @@ SIM_TEST(ReceiptsTest, AStallOfTheServerDoesNotCountAsHoldTime) {
   worker.reset();
   Pass(kUntilReturnMs + 12'000);
   EXPECT_EQ(Ask("LLEN q"), "1");
-}
-
-// ---- returning ----------------------------------------------------------------------------------
-
-SIM_TEST(ReceiptsTest, AReturnActsLikeAPushEvenAfterTheOptionIsCleared) {
-  UseJobQueues(*this);
-  RespClient lost = Connect();
-  lost.Ask("RPUSH q a b\nLPOP q 2");
-  settings.job_queues = "";
-  CutPower();
-  RespClient watcher = Connect();
-  RespClient subscriber = Connect();
-  watcher.Ask("CONFIG SET notify-keyspace-events El\nWATCH q");
-  subscriber.Ask("SUBSCRIBE __keyevent@0__:lpush");
-  EXPECT_EQ(Ask("BLPOP q 30"), R"(["q" "a"])");
-  EXPECT_EQ(watcher.Ask("MULTI\nEXEC"), "OK, nil");
-  EXPECT_THAT(subscriber.Read(), HasSubstr(R"("q"])"));
-}
-
-SIM_TEST(ReceiptsTest, AReturnRespectsWhatHasHappenedToItsKey) {
-  UseJobQueues(*this);
-  std::vector<RespClient> lost;
-  for (const char* commands :
-       {"RPUSH qexpired a\nEXPIRE qexpired 5\nLPOP qexpired",
-        "RPUSH qttl a\nEXPIRE qttl 100\nLPOP qttl",
-        "RPUSH qnew a\nEXPIRE qnew 5\nLPOP qnew\nRPUSH qnew b",
-        "ZADD qz 1 a\nZPOPMIN qz\nZADD qz 7 a", "RPUSH qtype a\nLPOP qtype\nSET qtype 1",
-        "SELECT 1\nRPUSH q a\nLPOP q\nFLUSHDB"})
-    lost.emplace_back(Connect()).Ask(commands);
-  CutPower();
-  Pass(kUntilReturnMs);
-  EXPECT_EQ(Ask("EXISTS qexpired\nTTL qttl\nTTL qnew\nLLEN qnew\nZSCORE qz a\nSELECT 1\nEXISTS q"),
-            R"(0, 78, -1, 2, "7", OK, 0)");
-  EXPECT_GT(service().jobs.failed_returns, 0u);
-  EXPECT_THAT(logged, HasSubstr("'qtype': WRONGTYPE"));
-  EXPECT_EQ(Ask("DEL qtype\nBLPOP qtype 3"), R"(1, ["qtype" "a"])");
-}
-
-SIM_TEST(ReceiptsTest, NeitherALongerHoldTimeNorAFailingReturnDelaysOtherReceipts) {
-  UseJobQueues(*this);
-  RespClient patient = Connect();
-  patient.Ask("CONFIG SET job-queues-hold 1h\nRPUSH q2 a\nLPOP q2");
-  Pass(2000);
-  Ask("CONFIG SET job-queues-hold 10s");
-  Pass(2000);
-  for (const char* commands : {"SADD q a\nSPOP q", "RPUSH q a b\nLPOP q"}) {
-    RespClient lost = Connect();
-    lost.Ask(commands);
-    ResetConnection(*this, std::move(lost));
-  }
-  Pass(kUntilReturnMs);
-  EXPECT_EQ(Ask("LLEN q\nLLEN q2"), "2, 0");
-}
-
-SIM_TEST(ReceiptsTest, ThousandsOfReceiptsReturnInTheirOrder) {
-  UseJobQueues(*this);
-  std::vector<std::string> push = {"RPUSH", "q"};
-  std::string pops = "BLPOP none 1";  // The server reads all pops before it answers one.
-  for (int i = 0; i < 2500; ++i) {
-    push.push_back(std::to_string(i));
-    pops += "\nLPOP q";
-  }
-  RespClient lost = Connect();
-  lost.AskWords(push);
-  const std::string whole = Ask("LRANGE q 0 -1");
-  lost.Send(pops);
-  Pass(2000);
-  CutPower();
-  EXPECT_EQ(Ask("LLEN q"), "0");
-  Pass(kUntilReturnMs);
-  EXPECT_EQ(Ask("LRANGE q 0 -1"), whole);
 }
 
 }  // namespace

@@ -70,6 +70,20 @@ SIM_TEST(StoredReceiptsTest, APageEndsAfterLimitedWorkEvenIfNothingMatches) {
   EXPECT_EQ(Page(*this, {"QUEUE", "other"}), "3:");
 }
 
+SIM_TEST(StoredReceiptsTest, APageHasLimitsOnItsReceiptsAndOnTheBytesOfTheirNames) {
+  const std::string long_name(32u << 10, 'q');
+  std::string lines = "PING";
+  for (int i = 0; i < 1010; ++i) lines += "\nRPUSH q a\nLPOP q";
+  LeaveReceipts(*this, lines);
+  EXPECT_THAT(Page(*this, {}), StartsWith("101: 1 2 "));
+  EXPECT_THAT(Page(*this, {"COUNT", "5000"}), StartsWith("1001: 1 2 "));
+  for (int i = 0; i < 5; ++i) {
+    Connect().AskWords({"RPUSH", long_name, "a"});
+    Connect().AskWords({"LPOP", long_name});
+  }
+  EXPECT_EQ(Page(*this, {"CURSOR", "1011"}), "1015: 1011 1012 1013 1014");
+}
+
 SIM_TEST(StoredReceiptsTest, ADamagedReceiptIsListedAndDropped) {
   LeaveReceipts(*this, "RPUSH q a\nLPOP q");
   ASSERT_TRUE(db().Put(types::ReceiptKey(0, 1), "junk").ok());
