@@ -92,12 +92,25 @@ TEST(KeySampleTest, ACollectionShrinksAtOnceButGrowsOnlyWhenItIsMeasured) {
   EXPECT_EQ(sample.bytes(), 0u);
 }
 
+TEST(KeySampleTest, ListsAKeyAsTooLargeOnlyIfAllKeysOfItsSizeAreSampled) {
+  KeySample sample(1);
+  sample.Set({"large", 1'000'000});
+  EXPECT_EQ(sample.LargerThan(999'999).size(), 1u);
+  EXPECT_TRUE(sample.LargerThan(1'000'000).empty());
+  constexpr std::uint64_t kKeys = 4 * KeySample::kEntriesMax;
+  for (std::uint64_t i = 0; i < kKeys; ++i) sample.Set({std::to_string(i), 64});
+  EXPECT_NEAR(static_cast<double>(sample.keys()), kKeys, kKeys * 0.05);
+  ASSERT_EQ(sample.LargerThan(1).size(), 1u);
+  EXPECT_EQ(sample.LargerThan(1).front()->key.name, "large");
+}
+
 TEST(KeySampleTest, ReportsARangeThatACutNameCannotDecide) {
   const std::string prefix(KeySample::kNameBytesMax, 'k');
   KeySample sample(1);
   sample.Set({prefix + "b", 1000});
   EXPECT_TRUE(sample.RemoveRange("a", "b"));
   EXPECT_FALSE(sample.RemoveRange(prefix + "a", "z"));
+  EXPECT_FALSE(sample.RemoveRange("a", prefix + "a"));
 }
 
 }  // namespace

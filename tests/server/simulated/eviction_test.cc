@@ -281,6 +281,40 @@ SIM_TEST(EvictionTest, ManySmallKeysDoNotExceedTheSmallestRequestSize) {
   EXPECT_THAT(logged, Not(HasSubstr("eviction has failed")));
 }
 
+SIM_TEST(EvictionTest, TheSizeFollowsEachKindOfCollectionAsItGrowsShrinksAndLeaves) {
+  // The arguments are the number of an element and a value.
+  const std::vector<std::pair<const char*, const char*>> kinds = {
+      {"RPUSH c {1}", "LPOP c"},
+      {"HSET c {0} {1}", "HDEL c {0}"},
+      {"HSET c {0} {1}", "HSET c {0} {1:.300}"},
+      {"SADD c {0}{1}", "SREM c {0}{1}"},
+      {"ZADD c 1 {0}{1}", "ZPOPMIN c"},
+      {"XADD c {0}-0 f {1}", "XDEL c {0}-0"}};
+  Configure(*this, "inline-elements 0");
+  Limit(*this, "volatile-lru", 100 * kLimit);
+  const auto expect_size_after = [this](const char* form, int first, int last) {
+    std::string lines;
+    for (int i = first; i <= last; ++i)
+      lines += fmt::format(fmt::runtime(form), i, Filler()) + "\n";
+    Ask(lines + "EXPIRE c 999");
+    Pass(2 * kRoundMs);
+    // A sorted set stores each member twice, but counts it once.
+    const double copies = Ask("TYPE c") == "zset" ? 2 : 1;
+    const double stored = static_cast<double>(StoredBytes(*this)) / copies;
+    EXPECT_NEAR(static_cast<double>(Info(*this, "evictable_bytes")), stored, stored / 4)
+        << form << " up to " << last;
+  };
+  for (const auto& [grow, shrink] : kinds) {
+    expect_size_after(grow, 1, 50);
+    expect_size_after(grow, 51, 200);
+    expect_size_after(shrink, 1, 199);
+    Ask("PERSIST c");
+    Pass(kRoundMs);
+    EXPECT_EQ(Info(*this, "evictable_bytes"), 0u) << grow;
+    Ask("FLUSHALL");
+  }
+}
+
 SIM_TEST(EvictionTest, ACollectionCountsOnceItEntersTheCache) {
   Configure(*this, "maxmemory-databases 1");
   Limit(*this, "volatile-lru", 1000);
@@ -424,19 +458,35 @@ std::uint64_t CoveredBytes(SimServer& sim, const Scope& scope) {
   return bytes;
 }
 
+// The sample cuts off the names that begin with c.
+std::string RandomName(Random& random) {
+  const char group = "abc"[random.Uniform(3)];
+  return std::string(group == 'c' ? 300 : 1, group) + std::to_string(random.Uniform(3));
+}
+
 void WriteRandomKeys(SimServer& sim, Random& random) {
   const std::vector<std::string> forms = {
       "SET {0} {1}",     "SET {0} {1} PX {2}", "SET {0} {1} PX {2}", "SET {0} {1} EX 999",
       "PEXPIRE {0} {2}", "PERSIST {0}",        "APPEND {0} {1}",     "DEL {0}"};
+  const std::vector<std::string> rare_forms = {
+      "RENAME {0} {3}",
+      "COPY {0} {3} REPLACE",
+      "MOVE {0} 0",
+      "MOVE {0} 1",
+      "BEACH.DELRANGE {0} {3}",
+      "BEACH.DELRANGE {0} {0}z",
+      "FLUSHDB",
+      "DEL {0}\nHSET {0} f v\nPEXPIRE {0} {2}",
+      "MULTI\nSET {0} {1}\nDEL {0}\nSET {3} {1} EX 999\nEXEC"};
   for (int i = 0; i < 12; ++i) {
     const std::uint64_t database = random.Uniform(2);
-    std::string name(1, "abc"[random.Uniform(3)]);
-    name += std::to_string(random.Uniform(3));
+    const std::string name = RandomName(random), other = RandomName(random);
     const std::string value(1 + random.Uniform(100), 'v');
     const std::uint64_t ttl_ms = 1 + random.Uniform(6 * kRoundMs);
-    const std::string& form = forms[random.Uniform(forms.size())];
+    const std::vector<std::string>& choices = random.OneIn(4) ? rare_forms : forms;
+    const std::string& form = choices[random.Uniform(choices.size())];
     sim.Ask(fmt::format("SELECT {}\n{}", database,
-                        fmt::format(fmt::runtime(form), name, value, ttl_ms)));
+                        fmt::format(fmt::runtime(form), name, value, ttl_ms, other)));
   }
 }
 
@@ -485,9 +535,9 @@ TEST(EvictionTest, ExactlyTheLiveKeysThatTheOptionsCoverCount) {
 
 SIM_TEST(EvictionTest, AVictimThatLeavesThePolicyBeforeItsDeletionStays) {
   for (const std::string& create : {std::string("SET k v"), "SADD k" + Numbers(200)}) {
-    for (const std::string rescue :
-         {"PERSIST k", "SET k new", "CONFIG SET job-queues key:k",
-          "CONFIG SET maxmemory-databases 1", "CONFIG SET maxmemory 1gb", "DEL other"}) {
+    for (const std::string rescue : {"PERSIST k", "SET k new", "CONFIG SET job-queues key:k",
+                                     "CONFIG SET maxmemory-databases 1", "CONFIG SET maxmemory 1gb",
+                                     "CONFIG SET maxmemory-policy noeviction", "DEL other"}) {
       for (const bool shares_turn : {false, true}) {
         Configure(
             *this,
@@ -509,6 +559,50 @@ SIM_TEST(EvictionTest, AVictimThatLeavesThePolicyBeforeItsDeletionStays) {
             << create.substr(0, 5) << rescue << shares_turn;
       }
     }
+  }
+}
+
+SIM_TEST(EvictionTest, AVictimThatIsGoneBeforeItsDeletionDoesNotCountAsEvicted) {
+  for (const std::string& create : {std::string("SET k v"), "SADD k" + Numbers(200)}) {
+    for (const char* removal : {"DEL k", "FLUSHDB", "FLUSHALL", "BEACH.DELRANGE k l", "GET k"}) {
+      for (const bool shares_turn : {false, true}) {
+        SCOPED_TRACE(fmt::format("{:.5}, then {}, shared turn: {}", create, removal, shares_turn));
+        const bool expires = std::string(removal) == "GET k";
+        Limit(*this, "allkeys-lru", 100 * kLimit);
+        Ask(create + (expires ? "\nPEXPIRE k 100" : ""));
+        RespClient blocker = Connect(), remover = Connect();
+        log.HoldTurns();
+        if (shares_turn || expires) blocker.Send("DEL other");
+        Pass(5);
+        remover.Send(removal);
+        Pass(5);
+        Configure(*this, "maxmemory 1");
+        Pass(200);
+        log.Release();
+        Pass(kRoundMs);
+        EXPECT_EQ(Ask("EXISTS k"), "0");
+        ASSERT_EQ(Info(*this, "evicted_keys"), 0u);
+      }
+    }
+  }
+}
+
+SIM_TEST(EvictionTest, ExactlyTheListedDatabasesLoseTheirKeys) {
+  for (const auto& [list, spared] :
+       std::map<std::string, std::string>{{"0", "0111111111111111"},
+                                          {"15", "1111111111111110"},
+                                          {"9, 1,9", "1011111110111111"},
+                                          {"", "0000000000000000"}}) {
+    Configure(*this, "maxmemory 0");
+    for (int database = 0; database < 16; ++database)
+      Ask(fmt::format("SELECT {}\nSET k v", database));
+    Configure(*this, fmt::format(R"(maxmemory-databases "{}")", list));
+    Limit(*this, "allkeys-lru", 1);
+    Pass(kRoundMs);
+    std::string found;
+    for (int database = 0; database < 16; ++database)
+      found += Ask(fmt::format("SELECT {}\nEXISTS k", database)).back();
+    EXPECT_EQ(found, spared) << list;
   }
 }
 
@@ -576,6 +670,29 @@ SIM_TEST(EvictionTest, WhileItFailsOnlyWritesToTheCacheWait) {
   Pass(kRoundMs);
   EXPECT_EQ(Ask("EXISTS refused"), "0");
   EXPECT_THAT(Ask("INFO"), Not(HasSubstr("eviction has failed")));
+}
+
+SIM_TEST(EvictionTest, AWaitingWriteRunsOnceTheOptionsNoLongerLimitIt) {
+  for (const char* change : {"maxmemory 0", "maxmemory-policy noeviction", "maxmemory 1gb"}) {
+    SCOPED_TRACE(change);
+    Configure(*this, "maxmemory 0");
+    Ask("FLUSHALL");
+    Fill(*this, 'k', 300);
+    Ask("BEACH.FLUSH");
+    CutPower();
+    Configure(*this, "job-queues q*");
+    fs.Inject({.ops = {FileOp::kRead}, .name = ".sst"});  // The evictor cannot measure the cache.
+    Limit(*this, "volatile-lru");
+    EXPECT_EQ(Connect().AskWords({"SETEX", "large", "999", std::string(2 * kLimit, 'v')}), "OK");
+    RespClient waiter = Connect();
+    waiter.Send("SETEX late 999 v");
+    Pass(100);
+    EXPECT_EQ(Ask("SET lasting v\nSETEX queue 999 v"), "OK, OK") << "the policy spares these keys";
+    EXPECT_FALSE(waiter.HasReply());
+    Configure(*this, change);
+    EXPECT_EQ(waiter.Read(), "OK");
+    fs.Heal();
+  }
 }
 
 SIM_TEST(EvictionTest, TheOptionsHaveTheMeaningsOfRedis) {

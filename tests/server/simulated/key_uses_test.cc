@@ -29,11 +29,12 @@ SIM_TEST(KeyUsesTest, TheFirstQuestionStartsTheTracking) {
 
 SIM_TEST(KeyUsesTest, ReadsAndWritesCountButInspectionsDoNot) {
   ASSERT_EQ(Ask("CONFIG SET maxmemory-policy allkeys-lru"), "OK");
-  for (const char* use : {"GET k", "MGET other k", "SET k 2", "MSET k 2", "SETNX k 2", "INCR k",
-                          "TOUCH k", "DUMP k", "EXPIRE k 100", "COPY k new", "RENAME other k",
-                          "SORT names BY *", "SORT names ALPHA STORE k", "MULTI\nGET k\nEXEC",
-                          R"lua(EVAL "return redis.call('get', 'k')" 0)lua",
-                          "CLIENT NO-TOUCH ON\nTOUCH k", "CLIENT NO-TOUCH ON\nRESET\nGET k"})
+  for (const char* use :
+       {"GET k", "MGET other k", "SET k 2", "MSET k 2", "SETNX k 2", "INCR k", "TOUCH k", "DUMP k",
+        "EXPIRE k 100", "COPY k new", "RENAME other k", "SORT names BY *",
+        "SORT names ALPHA STORE k", "MULTI\nGET k\nEXEC",
+        R"lua(EVAL "return redis.call('get', 'k')" 0)lua", "CLIENT NO-TOUCH ON\nTOUCH k",
+        "CLIENT NO-TOUCH ON\nSET k 2", "CLIENT NO-TOUCH ON\nRESET\nGET k"})
     EXPECT_EQ(IdleTimeAfter(*this, use), "0") << use;
   for (const char* inspection :
        {"EXISTS k", "TYPE k", "TTL k", "PTTL k", "EXPIRETIME k", "PEXPIRETIME k", "WATCH k",
@@ -69,6 +70,27 @@ SIM_TEST(KeyUsesTest, OnlyWritesCountUnderLrm) {
   EXPECT_EQ(IdleTimeAfter(*this, "HSET k f 2", "HSET k f 1 g " + large), "0");
   EXPECT_EQ(IdleTimeAfter(*this, "LSET k 0 2", "RPUSH k 1 " + large), "0");
   EXPECT_EQ(IdleTimeAfter(*this, "SETBIT k 1 1", "SETBIT k 8000000 1"), "0");
+}
+
+// Up to 6, each use raises the counter, so these cases do not depend on chance.
+SIM_TEST(KeyUsesTest, ACommandRaisesTheFrequencyOnceOrNotAtAll) {
+  ASSERT_EQ(Ask("CONFIG SET maxmemory-policy allkeys-lfu\nSET k 1"), "OK, OK");
+  const std::string quoted = Ask("DUMP k"), payload = quoted.substr(1, quoted.size() - 2);
+  const struct {
+    const char *lines, *frequency;
+  } kCases[] = {{"GET k", "2"},
+                {"GET k\nTOUCH k\nSTRLEN k", "4"},
+                {"EXISTS k", "1"},
+                {"CLIENT NO-TOUCH ON\nGET k", "1"},
+                // A write gives the key at least the frequency of a new one.
+                {"INCR k", "5"},
+                {"SET k 2\nINCR k", "6"},
+                {"SET k 2\nCLIENT NO-TOUCH ON\nSET k 3\nINCR k", "5"}};
+  for (const auto& [lines, frequency] : kCases) {
+    ASSERT_EQ(Connect().AskWords({"RESTORE", "k", "0", payload, "REPLACE", "FREQ", "1"}), "OK");
+    Ask(lines);
+    EXPECT_EQ(Ask("OBJECT FREQ k"), frequency) << lines;
+  }
 }
 
 SIM_TEST(KeyUsesTest, RestoreTakesTheHintThatSuitsThePolicy) {

@@ -83,6 +83,46 @@ TEST_F(AccessTableTest, OnlyAnAssignmentMakesAKeyColder) {
   EXPECT_LT(Rank("a"), rank);
 }
 
+TEST_F(AccessTableTest, AMergeKeepsTheLaterUseAndTheHigherFrequencyInEitherOrder) {
+  table.Configure(AccessOrder::kFrequency, 1);
+  now = 30 * kSecond;
+  for (const std::string key : {"recent first", "frequent first"}) {
+    const std::uint64_t hash = AccessTable::HashOf(key);
+    const AccessTable::Warmth recent{.hash = hash, .idle_ticks = 100, .frequency = 7};
+    const AccessTable::Warmth frequent{.hash = hash, .idle_ticks = 900, .frequency = 50};
+    table.Merge(key == "recent first" ? recent : frequent, now);
+    table.Merge(key == "recent first" ? frequent : recent, now);
+    EXPECT_EQ(Frequency(key), 50) << key;
+    EXPECT_EQ(table.IdleNanos(key, now), 100 * AccessTable::kTickNanos) << key;
+  }
+}
+
+TEST_F(AccessTableTest, TheHighestFrequencyDoesNotWrapAround) {
+  table.Configure(AccessOrder::kFrequency, 1);
+  table.Merge({.hash = AccessTable::HashOf("a"), .frequency = 254}, now);
+  Read("a", 50'000);
+  EXPECT_EQ(Frequency("a"), 255);
+}
+
+TEST_F(AccessTableTest, AHotKeyIsReportedOncePerTick) {
+  table.Configure(AccessOrder::kLastUse, 1);
+  int reports = 0;
+  for (; now < 5 * AccessTable::kTickNanos; now += AccessTable::kTickNanos / 10) {
+    if (table.Note(AccessTable::HashOf("a"), AccessTable::Use::kRead, now, 0)) ++reports;
+  }
+  EXPECT_EQ(reports, 5);
+}
+
+TEST_F(AccessTableTest, TrackingAnotherDatabaseKeepsTheIdleTimesOfTheFirst) {
+  table.Request(1);
+  now += 10 * kSecond;
+  table.Configure(AccessOrder::kLastUse, 1u << 15);
+  now += kSecond;
+  EXPECT_EQ(table.IdleNanos(StoredKey(0, "a"), now), 11 * kSecond);
+  EXPECT_EQ(table.IdleNanos(StoredKey(15, "a"), now), kSecond);
+  EXPECT_FALSE(table.Tracks(1));
+}
+
 TEST_F(AccessTableTest, TimeWithoutTrackingIsNotIdleTime) {
   table.Configure(AccessOrder::kLastUse, 1);
   Read("a");
