@@ -98,6 +98,12 @@ void Checker::CompareThoroughly(const Index& index) {
   AskAndJudge(index.database, {&index}, {questions}, {});
 }
 
+void Checker::CompareScores(const Index& index) {
+  std::vector<Question> questions(4 * std::size_t{kQuestionsPerIndex});
+  for (Question& question : questions) question = Question::ForScores(random_, index);
+  AskAndJudge(index.database, {&index}, {questions}, {});
+}
+
 void Checker::AskAndJudge(int database, const std::vector<const Index*>& indexes,
                           const std::vector<std::vector<Question>>& questions,
                           const std::vector<Words>& writes) {
@@ -139,6 +145,7 @@ void Checker::AskAndJudge(int database, const std::vector<const Index*>& indexes
 void Checker::Judge(const Index& index, const std::vector<Question>& questions, const Keys& keys,
                     std::span<const Response>& replies) {
   const std::vector<Document> documents = index.DocumentsIn(keys, counts_);
+  const Corpus corpus(index, documents);
   for (const Question& question : questions) {
     const auto own = std::exchange(replies, replies.subspan(question.commands.size()))
                          .first(question.commands.size());
@@ -151,7 +158,7 @@ void Checker::Judge(const Index& index, const std::vector<Question>& questions, 
     if (!matches.empty() && matches.size() < documents.size()) {
       for (const std::string& kind : question.kinds) ++counts_[kind];
     }
-    const std::string fault = question.judge(own, matches, keys);
+    const std::string fault = question.judge(own, matches, {keys, corpus});
     if (fault.empty()) continue;
     std::string report = fmt::format("{}\nindex: {}", fault, Shown(index.CreateCommand()));
     for (std::size_t i = 0; i < own.size(); ++i) {

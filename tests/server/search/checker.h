@@ -35,6 +35,8 @@ class Checker {
                const std::vector<Words>& writes = {});
   // Does the same for one index, but with more questions, some of which name each field.
   void CompareThoroughly(const Index& index);
+  // Does the same with questions for scores. REQUIRES: no key or field has a TTL.
+  void CompareScores(const Index& index);
 
  private:
   // `questions` has one list for each index.

@@ -9,6 +9,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "tests/server/search/writes.h"
+
 namespace beachdb::search_model {
 namespace {
 
@@ -20,25 +22,17 @@ double MetersBetween(const Numbers& a, const Numbers& b) {
   return 2 * kEarthRadius * std::asin(std::sqrt(up * up + width * across * across));
 }
 
-// Returns a clause that matches if a number, place or vector of the field passes the test.
-Clause ForAnyPoint(const Field& field, const std::string& condition,
-                   const std::function<bool(const Numbers&)>& test) {
-  return {fmt::format("@{}:[{}]", field.name, condition), [&field, test](const Document& document) {
-            return std::ranges::any_of(document[field.name].points, test);
-          }};
+// Returns the score of a clause for a document that may not match it.
+Score ScoreIfItMatches(const Clause& clause) {
+  return [clause](const Document& one, const Corpus& corpus) {
+    return clause.matches(one) ? clause.score(one, corpus) : 0;
+  };
 }
 
-// Returns a clause that matches if a text in one of the fields passes the test.
-Clause ForAnySentence(std::string text, const std::vector<const Field*>& fields,
-                      const std::function<bool(const Field&, const Words&)>& test) {
-  return {std::move(text), [fields, test](const Document& document) {
-            for (const Field* field : fields) {
-              for (const Words& sentence : document[field->name].sentences) {
-                if (test(*field, sentence)) return true;
-              }
-            }
-            return false;
-          }};
+Clause Restricted(const Clause& clause, const std::function<bool(const Document&)>& test) {
+  return {clause.text,
+          [clause, test](const Document& one) { return clause.matches(one) && test(one); },
+          clause.score};
 }
 
 }  // namespace
@@ -54,9 +48,51 @@ double DistanceOf(const Field& field, const Numbers& a, const Numbers& b) {
   return field.metric == "IP" ? 1 - ab : 1 - ab / std::sqrt(aa * bb);
 }
 
+ClauseGenerator::ClauseGenerator(Random& random, const Index& index, int dialect)
+    : random_(random),
+      index_(index),
+      dialect_(dialect),
+      stemming_(random.OneIn(6) ? Stemming::kOff : Stemming::kOn) {
+  if (stemming_ == Stemming::kOff) options_.emplace_back("VERBATIM");
+  if (const Field& field = OneOf(random, index.fields); field.type == Type::kText) {
+    only_field_ = &field;
+    Append(options_, {"INFIELDS", "1", field.name});
+  }
+}
+
 Clause ClauseGenerator::Draw() {
   if (random_.OneIn(6)) return {"*", [](const Document& /*document*/) { return true; }};
+  // SLOP and INORDER concern every intersection, so their queries have only one.
+  const Field& field = OneOf(random_, index_.fields);
+  if (field.type == Type::kText && random_.OneIn(4))
+    return DrawNearWords(DrawScope(field), Spelling::kOptions);
   return DrawTree(static_cast<int>(random_.Uniform(4)));
+}
+
+Clause ClauseGenerator::MaybeRestrictKeys(const Clause& clause) {
+  if (!random_.OneIn(10)) return clause;
+  kinds_.emplace_back("inkeys");
+  const Words names = WriteGenerator::KeyNames(24);
+  Words keys(random_.Uniform(30));
+  for (std::string& key : keys) key = OneOf(random_, names);
+  Append(options_, {"INKEYS", std::to_string(keys.size())});
+  Append(options_, keys);
+  return Restricted(clause,
+                    [keys](const Document& one) { return std::ranges::count(keys, one.key) > 0; });
+}
+
+Clause ClauseGenerator::MaybeAddFilters(Clause clause) {
+  while (random_.OneIn(4)) {
+    const Field& field = OneOf(random_, index_.fields);
+    const bool is_numeric = field.type == Type::kNumeric;
+    if (!is_numeric && field.type != Type::kGeo) continue;
+    const Condition condition = is_numeric ? DrawRange() : DrawRadius();
+    kinds_.emplace_back(is_numeric ? "filter" : "geofilter");
+    Append(options_, {kinds_.back(), field.name});
+    Append(options_, condition.words);
+    clause = Restricted(clause, ForAnyPoint(field, condition).matches);
+  }
+  return clause;
 }
 
 std::string ClauseGenerator::AddParameter(const std::string& value) {
@@ -66,15 +102,34 @@ std::string ClauseGenerator::AddParameter(const std::string& value) {
 }
 
 Words ClauseGenerator::Options() const {
-  Words options;
-  if (is_verbatim_) options.emplace_back("VERBATIM");
+  Words options = options_;
   if (!parameters_.empty()) Append(options, {"PARAMS", std::to_string(parameters_.size())});
   Append(options, parameters_);
   Append(options, {"DIALECT", std::to_string(dialect_)});
   return options;
 }
 
+// Returns a clause that matches if a number, place or vector of the field meets the condition.
+Clause ClauseGenerator::ForAnyPoint(const Field& field, const Condition& condition) {
+  return {fmt::format("@{}:[{}]", field.name, fmt::join(condition.words, " ")),
+          [&field, test = condition.matches](const Document& document) {
+            return field.is_indexed && std::ranges::any_of(document[field.name].points, test);
+          }};
+}
+
 Clause ClauseGenerator::DrawTree(int depth) {
+  constexpr double kWeights[] = {0, 0.5, 3};
+  Clause clause = DrawUnweightedTree(depth);
+  if (!random_.OneIn(6)) return clause;
+  kinds_.emplace_back("weight");
+  const double weight = OneOf(random_, kWeights);
+  return {fmt::format("({})=>{{$weight: {}}}", clause.text, weight), clause.matches,
+          [weight, score = clause.score](const Document& one, const Corpus& corpus) {
+            return weight * score(one, corpus);
+          }};
+}
+
+Clause ClauseGenerator::DrawUnweightedTree(int depth) {
   if (depth == 0 || random_.OneIn(5)) return DrawLeaf();
   const std::string kind = OneOf(random_, {"and", "and", "or", "or", "not", "optional"});
   kinds_.push_back(kind);
@@ -82,13 +137,14 @@ Clause ClauseGenerator::DrawTree(int depth) {
   if (kind == "not")
     return {"-(" + a.text + ")", [a](const Document& one) { return !a.matches(one); }};
   const Clause b = DrawTree(depth - 1);
-  if (kind == "optional") return {fmt::format("({}) (~({}))", a.text, b.text), a.matches};
+  const Score sum = SumOf({ScoreIfItMatches(a), ScoreIfItMatches(b)});
+  if (kind == "optional") return {fmt::format("({}) (~({}))", a.text, b.text), a.matches, sum};
   if (kind == "and") {
     return {fmt::format("({}) ({})", a.text, b.text),
-            [a, b](const Document& one) { return a.matches(one) && b.matches(one); }};
+            [a, b](const Document& one) { return a.matches(one) && b.matches(one); }, sum};
   }
   return {fmt::format("({}) | ({})", a.text, b.text),
-          [a, b](const Document& one) { return a.matches(one) || b.matches(one); }};
+          [a, b](const Document& one) { return a.matches(one) || b.matches(one); }, sum};
 }
 
 Clause ClauseGenerator::DrawLeaf() {
@@ -99,129 +155,62 @@ Clause ClauseGenerator::DrawLeaf() {
             [&field](const Document& document) { return !document.values.contains(field.name); }};
   }
   if (field.type == Type::kTag) return DrawTags(field);
-  if (field.type == Type::kNumeric) return DrawRange(field);
+  if (field.type == Type::kNumeric) return DrawNumeric(field);
   if (field.type == Type::kText) return DrawTerm(field);
-  if (field.type == Type::kGeo) return DrawRadius(field);
+  if (field.type == Type::kGeo) return ForAnyPoint(field, DrawRadius());
   if (dialect_ == 2) return DrawVectorRange(field);
   const auto is_vector = [](const Field& one) { return one.type == Type::kVector; };
   if (!std::ranges::all_of(index_.fields, is_vector)) return DrawLeaf();
   return {"absent", [](const Document& /*document*/) { return false; }};
 }
 
-// REQUIRES: the word has at least two bytes.
-ClauseGenerator::Pattern ClauseGenerator::DrawPattern(const std::string& word) {
-  // A part has at least two characters, and the only character with two bytes starts its word.
-  const std::size_t size = std::min<std::size_t>(word.size(), 3 + random_.Uniform(3));
-  const bool takes_all = random_.OneIn(4);
-  const std::string start = takes_all ? word : word.substr(0, size);
-  const std::string end = word.size() <= size + 1 ? word : word.substr(word.size() - size);
-  const std::string kind = dialect_ == 1 ? "prefix" : OneOf(random_, {"prefix", "suffix", "infix"});
-  kinds_.push_back(kind);
-  if (kind == "prefix")
-    return {Escaped(start) + "*", [start](const auto& one) { return one.starts_with(start); }};
-  if (kind == "suffix")
-    return {"*" + Escaped(end), [end](const auto& one) { return one.ends_with(end); }};
-  const std::string part = end.size() > 3 ? end.substr(0, end.size() - 1) : end;
-  return {"*" + Escaped(part) + "*",
-          [part](const std::string& one) { return one.find(part) != std::string::npos; }};
+Clause ClauseGenerator::DrawNumeric(const Field& field) {
+  if (dialect_ == 2 && random_.OneIn(3)) return DrawComparison(field);
+  if (!random_.OneIn(8)) return ForAnyPoint(field, DrawRange());
+  kinds_.emplace_back("one_number");
+  const double number = DrawNumber(random_);
+  return ForAnyPoint(field, {{fmt::to_string(number)},
+                             [number](const Numbers& point) { return point[0] == number; }});
 }
 
-Clause ClauseGenerator::DrawTags(const Field& field) {
-  Words texts;
-  std::vector<WordTest> tests;
-  while (texts.empty() || random_.OneIn(3)) {
-    const std::string tag = DrawTag(random_);
-    const std::string stored = field.is_case_sensitive ? tag : Folded(tag);
-    if (tag.empty() && (!field.indexes_empty || dialect_ == 1)) continue;
-    Pattern pattern = {Escaped(tag), [stored](const std::string& one) { return one == stored; }};
-    if (tag.empty()) {
-      pattern.text = R"("")";
-    } else if (tag.size() > 1 && random_.OneIn(4)) {
-      pattern = DrawPattern(stored);
-    } else if (dialect_ == 2 && random_.OneIn(4)) {
-      pattern.text = AddParameter(tag);
-    }
-    kinds_.emplace_back(tag.empty() ? "empty_tag" : tag.size() > 1000 ? "long_tag" : "tag");
-    texts.push_back(pattern.text);
-    tests.push_back(pattern.matches);
-  }
-  return {fmt::format("@{}:{{{}}}", field.name, fmt::join(texts, " | ")),
-          [&field, tests](const Document& document) {
-            return std::ranges::any_of(tests, [&](const WordTest& test) {
-              return std::ranges::any_of(document[field.name].tags, test);
-            });
+Clause ClauseGenerator::DrawComparison(const Field& field) {
+  const std::string sign = OneOf(random_, {"==", "!=", "<", "<=", ">", ">="});
+  kinds_.emplace_back("comparison");
+  const double number = DrawNumber(random_);
+  const auto test = [sign, number](const Numbers& point) {
+    return point[0] == number ? sign.back() == '=' : sign[0] == (point[0] < number ? '<' : '>');
+  };
+  const std::string operand =
+      random_.OneIn(3) ? AddParameter(fmt::to_string(number)) : fmt::to_string(number);
+  return {fmt::format("@{}{}{}", field.name, sign, operand),
+          [negates = sign == "!=", range = ForAnyPoint(field, {{}, test})](const Document& one) {
+            return range.matches(one) != negates;
           }};
 }
 
-Clause ClauseGenerator::DrawRange(const Field& field) {
+ClauseGenerator::Condition ClauseGenerator::DrawRange() {
   kinds_.emplace_back("range");
   double min = random_.OneIn(5) ? -HUGE_VAL : DrawNumber(random_);
   double max = random_.OneIn(5) ? HUGE_VAL : DrawNumber(random_);
-  if (min > max) std::swap(min, max);
+  if (min > max && !random_.OneIn(8)) std::swap(min, max);
   const bool excludes_min = random_.OneIn(3), excludes_max = random_.OneIn(3);
-  return ForAnyPoint(
-      field, fmt::format("{}{} {}{}", excludes_min ? "(" : "", min, excludes_max ? "(" : "", max),
-      [=](const Numbers& point) {
-        return (excludes_min ? point[0] > min : point[0] >= min) &&
-               (excludes_max ? point[0] < max : point[0] <= max);
-      });
+  return {{fmt::format("{}{}", excludes_min ? "(" : "", min),
+           fmt::format("{}{}", excludes_max ? "(" : "", max)},
+          [=](const Numbers& point) {
+            return (excludes_min ? point[0] > min : point[0] >= min) &&
+                   (excludes_max ? point[0] < max : point[0] <= max);
+          }};
 }
 
-Clause ClauseGenerator::DrawTerm(const Field& field) {
-  const bool names_field = !random_.OneIn(3);
-  const std::string scope = names_field ? "@" + field.name + ":" : "";
-  std::vector<const Field*> fields;
-  for (const Field& one : index_.fields) {
-    if (names_field ? &one == &field : one.type == Type::kText) fields.push_back(&one);
-  }
-  if (names_field && field.indexes_empty && dialect_ == 2 && random_.OneIn(6)) {
-    kinds_.emplace_back("empty_text");
-    return {scope + R"("")", [&field](const Document& document) {
-              return std::ranges::count(document[field.name].strings, "") > 0;
-            }};
-  }
-  if (random_.OneIn(4)) return DrawPhrase(scope, fields);
-  const std::string word = DrawWord(random_), folded = Folded(word);
-  if (random_.OneIn(3)) {
-    const Pattern pattern = DrawPattern(folded);
-    return ForAnySentence(scope + pattern.text, fields,
-                          [pattern](const Field& /*field*/, const Words& sentence) {
-                            return std::ranges::any_of(sentence, pattern.matches);
-                          });
-  }
-  kinds_.emplace_back("word");
-  return ForAnySentence(scope + Escaped(word), fields,
-                        [folded, is_verbatim = is_verbatim_](const Field& in, const Words& words) {
-                          return std::ranges::any_of(words, [&](const std::string& one) {
-                            return in.has_stems && !is_verbatim ? StemOf(one) == StemOf(folded)
-                                                                : one == folded;
-                          });
-                        });
-}
-
-Clause ClauseGenerator::DrawPhrase(const std::string& scope,
-                                   const std::vector<const Field*>& fields) {
-  kinds_.emplace_back("phrase");
-  std::string text = Escaped(DrawWord(random_));
-  text += " " + Escaped(DrawWord(random_));
-  return ForAnySentence(fmt::format(R"({}"{}")", scope, text), fields,
-                        [phrase = WordsOf(text)](const Field& /*field*/, const Words& sentence) {
-                          return !phrase.empty() &&
-                                 std::search(sentence.begin(), sentence.end(), phrase.begin(),
-                                             phrase.end()) != sentence.end();
-                        });
-}
-
-Clause ClauseGenerator::DrawRadius(const Field& field) {
+ClauseGenerator::Condition ClauseGenerator::DrawRadius() {
   // No two places have nearly one of these distances.
   constexpr std::pair<const char*, double> kRadii[] = {
       {"10 m", 10}, {"10000 ft", 3048}, {"40 km", 40e3}, {"300 mi", 482'803}, {"7000 km", 7000e3}};
   kinds_.emplace_back("radius");
   const Numbers center = DrawPlace(random_);
   const auto radius = OneOf(random_, kRadii);
-  return ForAnyPoint(
-      field, fmt::format("{} {}", fmt::join(center, " "), radius.first),
-      [=](const Numbers& place) { return MetersBetween(center, place) <= radius.second; });
+  return {PartsOf(fmt::format("{} {}", fmt::join(center, " "), radius.first)),
+          [=](const Numbers& place) { return MetersBetween(center, place) <= radius.second; }};
 }
 
 Clause ClauseGenerator::DrawVectorRange(const Field& field) {
@@ -230,9 +219,10 @@ Clause ClauseGenerator::DrawVectorRange(const Field& field) {
   const double typical = DistanceOf(field, center, DrawVector(random_, center.size()));
   // The radius lies halfway between two possible distances of L2 and IP.
   const double radius = (std::floor(std::abs(typical) * 4096) + 0.5) / 4096;
-  return ForAnyPoint(
-      field, fmt::format("VECTOR_RANGE {} {}", radius, AddParameter(BlobOf(center))),
-      [=, &field](const Numbers& vector) { return DistanceOf(field, center, vector) <= radius; });
+  return ForAnyPoint(field, {{"VECTOR_RANGE", fmt::to_string(radius), AddParameter(BlobOf(center))},
+                             [=, &field](const Numbers& vector) {
+                               return DistanceOf(field, center, vector) <= radius;
+                             }});
 }
 
 }  // namespace beachdb::search_model

@@ -76,6 +76,33 @@ void History::PlayExpiries() {
   });
 }
 
+void History::PlayScores() {
+  RunChecked([this] {
+    StartNodes();
+    checker_.ExpectNoFaults();
+    Index index = Index::Draw(random_, "i", 0);
+    std::ranges::move(std::exchange(index.later_fields, {}), std::back_inserter(index.fields));
+    index.prefixes.clear();
+    // Only words have scores, so both texts stay, and one field of each other type.
+    const Words omitted = {"t", "n", "g", "v"};
+    std::erase_if(index.fields,
+                  [&](const Field& field) { return std::ranges::count(omitted, field.name) > 0; });
+    Demand(0, index.CreateCommand());
+    CreateDocuments(0, 40);  // The time of the oracle is quadratic in the documents.
+    for (int round = 0; round < 3 && !testing::Test::HasFailure(); ++round) {
+      checker_.CompareScores(index);
+      std::vector<Words> writes;
+      while (writes.size() < kWritesPerRound) {
+        const std::string& form = OneOf(random_, WriteForms());
+        if (form.find("EXPIRE") == std::string::npos && form.find("<ms>") == std::string::npos)
+          std::ranges::move(generator_.Fill(form), std::back_inserter(writes));
+      }
+      checker_.Ask(0, writes);
+    }
+    checker_.CompareScores(index);
+  });
+}
+
 void History::StartNodes() {
   if (topology_ == Topology::kServer) {
     node(AddNode()).settings.cluster = service::kClusterOff;
@@ -122,9 +149,9 @@ void History::PlayRound(Fault fault) {
 }
 
 // Stores a new document under most keys.
-void History::CreateDocuments(int database) {
+void History::CreateDocuments(int database, std::size_t keys_max) {
   std::vector<Words> commands;
-  for (std::size_t i = 0; i < keys_.size(); ++i) {
+  for (std::size_t i = 0; i < std::min(keys_.size(), keys_max); ++i) {
     if (random_.OneIn(4)) continue;
     commands.push_back({"DEL", keys_[i]});
     commands.push_back(generator_.Create(i));

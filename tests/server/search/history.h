@@ -2,6 +2,7 @@
 // index changes and a fault strikes. The checker then compares the indexes with the keys.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -25,6 +26,8 @@ class History final : public cluster_test::ShardedCluster {
   void Play();
   // Runs a history without faults, in which many keys and fields of hashes expire in each round.
   void PlayExpiries();
+  // Runs a history without faults and TTLs, in which the scores are compared after each round.
+  void PlayScores();
 
  private:
   using Fault = void (History::*)();
@@ -33,7 +36,7 @@ class History final : public cluster_test::ShardedCluster {
   void StartNodes();
   void PlayRounds();
   void PlayRound(Fault fault);
-  void CreateDocuments(int database);
+  void CreateDocuments(int database, std::size_t keys_max = SIZE_MAX);
   void Write();
   std::vector<Words> Wrapped(std::vector<Words> commands);
   void StopWriters();

@@ -24,7 +24,10 @@ Field DrawField(Random& random, const std::string& name, const Index& index) {
   field.is_case_sensitive = is_tag && random.OneIn(3);
   field.has_stems = !is_text || !random.OneIn(3);
   field.indexes_empty = (is_tag || is_text) && random.OneIn(2);
-  field.indexes_missing = random.OneIn(2);
+  field.is_unnormalized = field.is_sortable && random.OneIn(3);
+  field.is_indexed = field.type == Type::kVector || !random.OneIn(12);
+  field.indexes_missing = field.is_indexed && random.OneIn(2);
+  if (is_text && random.OneIn(2)) field.weight = random.OneIn(2) ? 0.5 : 4;
   return field;
 }
 
@@ -37,8 +40,8 @@ std::optional<double> ParsedNumber(const std::string& text) {
 // The three functions that add to a value return false if their input does not suit the field.
 bool AddString(const Field& field, const std::string& text, Value& value) {
   value.strings.push_back(text);
-  if (field.type == Type::kText) value.sentences.push_back(WordsOf(text));
-  if (field.type == Type::kTag) {
+  if (field.type == Type::kText && field.is_indexed) value.sentences.push_back(WordsOf(text));
+  if (field.type == Type::kTag && field.is_indexed) {
     for (std::string tag : PartsOf(text, field.separator.value_or('\0'))) {
       if (field.separator) {
         tag.erase(0, tag.find_first_not_of(' '));
@@ -101,7 +104,10 @@ Words Field::Definition() const {
   if (!has_stems) words.emplace_back("NOSTEM");
   if (indexes_empty) words.emplace_back("INDEXEMPTY");
   if (indexes_missing) words.emplace_back("INDEXMISSING");
+  if (weight != 1) Append(words, {"WEIGHT", std::to_string(weight)});
   if (is_sortable) words.emplace_back("SORTABLE");
+  if (is_unnormalized) words.emplace_back("UNF");
+  if (!is_indexed) words.emplace_back("NOINDEX");
   return words;
 }
 
@@ -116,7 +122,8 @@ Index Index::Draw(Random& random, std::string name, int database) {
   Index index = {.name = std::move(name),
                  .database = database,
                  .is_on_json = random.OneIn(2),
-                 .prefixes = OneOf(random, kPrefixLists)};
+                 .prefixes = OneOf(random, kPrefixLists),
+                 .score = random.OneIn(3) ? 0.25 : 1};
   Words names = kFieldNames;
   for (std::size_t i = names.size(); i > 1; --i) std::swap(names[i - 1], names[random.Uniform(i)]);
   for (const std::string& field : names) {
@@ -130,6 +137,7 @@ Words Index::CreateCommand() const {
   Words words = {"FT.CREATE", name, "ON", is_on_json ? "JSON" : "HASH"};
   if (!prefixes.empty()) Append(words, {"PREFIX", std::to_string(prefixes.size())});
   Append(words, prefixes);
+  if (score != 1) Append(words, {"SCORE", std::to_string(score)});
   words.emplace_back("SCHEMA");
   for (const Field& field : fields) Append(words, field.Definition());
   return words;

@@ -39,13 +39,17 @@ struct Field {
   Type type = Type::kTag;
   std::optional<char> separator;
   std::string metric;
+  double weight = 1;
+  bool is_indexed = true;
   bool is_sortable = false;
+  bool is_unnormalized = false;
   bool is_case_sensitive = false;
   bool has_stems = true;
   bool indexes_empty = false;
   bool indexes_missing = false;
 };
 
+// A field with NOINDEX has no tags and no sentences.
 struct Value {
   Words strings;                 // the tags or texts, before they are split
   Words tags;                    // in folded case, unless the field is case-sensitive
@@ -71,6 +75,7 @@ struct Index {
   int database = 0;
   bool is_on_json = false;
   Words prefixes;
+  double score = 1;
   std::vector<Field> fields;
   std::vector<Field> later_fields;  // FT.ALTER adds them, starting with the last.
 };

@@ -43,7 +43,9 @@ TEST(SearchModelTest, AServerAgreesWithBruteForce) {
       "empty_text ismissing vector_range keys contents order neighbours groups rows dialect_1 "
       "dialect_2 hashes json unsuitable_documents masked_expiries faults_in_backfills cold_reads "
       "evictions alterations drops dropped_documents flushes removals_on_full_disks "
-      "drops_on_full_disks queries_in_scripts");
+      "drops_on_full_disks queries_in_scripts wildcard quoted_tag upper_case literal_parameter "
+      "one_number comparison weight several_fields infields inkeys filter geofilter "
+      "slop_attributes slop_options");
   for (const std::string& form : WriteForms()) situations.push_back("form " + form);
   RunHistories(Topology::kServer, SampleSize(24, 8), situations);
 }
@@ -53,6 +55,13 @@ TEST(SearchModelTest, NoQuerySeesAnExpiredFieldBeforeItsCleanup) {
                PartsOf("masked_expiries not tag prefix range radius word ismissing vector_range "
                        "contents order neighbours groups rows"),
                &History::PlayExpiries);
+}
+
+TEST(SearchModelTest, ScoresAgreeWithBruteForceInEveryOrder) {
+  RunHistories(Topology::kServer, SampleSize(12, 6),
+               PartsOf("scores sorted_scores nearest_scores sorted_nearest_scores added_scores and "
+                       "or not optional weight word phrase prefix slop_attributes inkeys"),
+               &History::PlayScores);
 }
 
 TEST(SearchModelTest, AClusterAgreesWithBruteForceAcrossFailovers) {

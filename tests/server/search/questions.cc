@@ -85,7 +85,7 @@ void AskForKeys(const Words& search, std::size_t first_size, Question& question)
   for (const Page& page : pages)
     question.commands.push_back(Joined({search, {"NOCONTENT"}, page.Options()}));
   question.kinds.emplace_back("keys");
-  question.judge = [pages](Replies replies, const Matches& matches, const Keys& /*keys*/) {
+  question.judge = [pages](Replies replies, const Matches& matches, const Facts& /*facts*/) {
     Matches left = matches;
     for (std::size_t i = 0; i < pages.size(); ++i) {
       std::string fault = JudgeSize(replies[i], matches.size(), pages[i], 1);
@@ -112,13 +112,13 @@ void AskForContents(Random& random, const Index& index, const Words& search, Que
   question.commands = {
       Joined({search, page.Options(), name.empty() ? Words() : Words{"RETURN", "1", name}})};
   question.kinds.emplace_back("contents");
-  question.judge = [=](Replies replies, const Matches& matches, const Keys& keys) {
+  question.judge = [=](Replies replies, const Matches& matches, const Facts& facts) {
     std::string fault = JudgeSize(replies[0], matches.size(), page, 2);
     Matches left = matches;
     for (std::size_t i = 1; fault.empty() && i < replies[0].items.size(); i += 2) {
       const std::string& key = replies[0].items[i].bytes;
       if (TakeDocument(left, key) == nullptr) return key + " is wrong or repeated";
-      if (ContentOf(replies[0].items[i + 1]) != ExpectedContent(keys, key, name))
+      if (ContentOf(replies[0].items[i + 1]) != ExpectedContent(facts.keys, key, name))
         return key + " has a wrong content";
     }
     return fault;
@@ -129,8 +129,21 @@ SortKey SortKeyOf(const Index& index, const Field& field, const Document& docume
   const Value& value = document[field.name];
   if (!value.points.empty()) return std::pair(value.points[0][0], std::string());
   if (value.strings.empty()) return std::nullopt;
-  const bool ignores_case = field.is_sortable && !index.is_on_json && !field.is_case_sensitive;
+  const bool ignores_case =
+      field.is_sortable && !field.is_unnormalized && !index.is_on_json && !field.is_case_sensitive;
   return std::pair(0.0, ignores_case ? Folded(value.strings[0]) : value.strings[0]);
+}
+
+// Documents without a value come last in both directions.
+bool ComesFirst(const SortKey& a, const SortKey& b, bool descends) {
+  return a && (!b || (descends ? *a > *b : *a < *b));
+}
+
+// Returns the value that WITHSORTKEYS shows.
+SortKey ShownSortKey(const Response& shown) {
+  if (shown.bytes.empty()) return std::nullopt;
+  const std::string value = shown.bytes.substr(1);
+  return shown.bytes[0] == '#' ? std::pair(std::stod(value), std::string()) : std::pair(0.0, value);
 }
 
 void AskForOrder(Random& random, const Index& index, const Field& field, const Words& search,
@@ -139,25 +152,36 @@ void AskForOrder(Random& random, const Index& index, const Field& field, const W
   const bool descends = random.OneIn(2);
   question.commands = {Joined(
       {search, {"NOCONTENT", "SORTBY", field.name, descends ? "DESC" : "ASC"}, page.Options()})};
+  const std::size_t stride = 1 + random.Uniform(2);
+  if (stride == 2) question.commands[0].emplace_back("WITHSORTKEYS");
   question.kinds.emplace_back("order");
   question.judge = [=, &index, &field](Replies replies, const Matches& matches,
-                                       const Keys& /*keys*/) {
+                                       const Facts& /*facts*/) {
     std::vector<SortKey> order;
     for (const Document* match : matches) order.push_back(SortKeyOf(index, field, *match));
-    // Documents without a value come last in both directions.
     std::ranges::sort(order, [descends](const SortKey& a, const SortKey& b) {
-      return a && (!b || (descends ? *a > *b : *a < *b));
+      return ComesFirst(a, b, descends);
     });
-    std::string fault = JudgeSize(replies[0], matches.size(), page, 1);
+    std::string fault = JudgeSize(replies[0], matches.size(), page, stride);
     Matches left = matches;
-    for (std::size_t i = 1; fault.empty() && i < replies[0].items.size(); ++i) {
+    for (std::size_t i = 1; fault.empty() && i < replies[0].items.size(); i += stride) {
+      const SortKey& expected = order[page.offset + (i - 1) / stride];
       const std::string& key = replies[0].items[i].bytes;
       const Document* const document = TakeDocument(left, key);
-      if (document == nullptr || SortKeyOf(index, field, *document) != order[page.offset + i - 1])
+      if (document == nullptr || SortKeyOf(index, field, *document) != expected)
         return key + " is in a wrong place";
+      if (stride == 2 && ShownSortKey(replies[0].items[i + 1]) != expected)
+        return key + " has a wrong sort key";
     }
     return fault;
   };
+}
+
+// Returns a query that yields the distances of the nearest matches as `d`.
+std::string NearestOf(const Clause& filter, std::size_t count, const Field& field,
+                      const std::string& parameter) {
+  return fmt::format("{}=>[KNN {} @{} {} AS d]", filter.text == "*" ? "*" : "(" + filter.text + ")",
+                     count, field.name, parameter);
 }
 
 void AskForNeighbours(Random& random, const Index& index, const Field& field,
@@ -165,15 +189,15 @@ void AskForNeighbours(Random& random, const Index& index, const Field& field,
   const Numbers center = DrawVector(random, DimensionsOf(field.name));
   const std::size_t count = 1 + random.Uniform(random.OneIn(4) ? 50 : 4);
   const Page page = DrawPage(random);
-  const std::string& filter = question.filter.text;
+  const bool descends = random.OneIn(4);
   const std::string query =
-      fmt::format("{}=>[KNN {} @{} {} AS d]", filter == "*" ? filter : "(" + filter + ")", count,
-                  field.name, clauses.AddParameter(BlobOf(center)));
-  question.commands = {Joined({{"FT.SEARCH", index.name, query, "RETURN", "1", "d", "SORTBY", "d"},
+      NearestOf(question.filter, count, field, clauses.AddParameter(BlobOf(center)));
+  question.commands = {Joined({{"FT.SEARCH", index.name, query, "RETURN", "1", "d"},
+                               {"SORTBY", "d", descends ? "DESC" : "ASC"},
                                page.Options(),
                                clauses.Options()})};
   question.kinds.emplace_back("neighbours");
-  question.judge = [=, &field](Replies replies, const Matches& matches, const Keys& /*keys*/) {
+  question.judge = [=, &field](Replies replies, const Matches& matches, const Facts& /*facts*/) {
     const auto distance_of = [&](const Document* document) {
       return DistanceOf(field, center, (*document)[field.name].points[0]);
     };
@@ -182,7 +206,9 @@ void AskForNeighbours(Random& random, const Index& index, const Field& field,
     Numbers order;
     for (const Document* candidate : left) order.push_back(distance_of(candidate));
     std::ranges::sort(order);
-    std::string fault = JudgeSize(replies[0], std::min(count, order.size()), page, 2);
+    order.resize(std::min(count, order.size()));
+    if (descends) std::ranges::reverse(order);
+    std::string fault = JudgeSize(replies[0], order.size(), page, 2);
     for (std::size_t i = 1; fault.empty() && i < replies[0].items.size(); i += 2) {
       const std::string& key = replies[0].items[i].bytes;
       const Document* const document = TakeDocument(left, key);
@@ -211,7 +237,7 @@ void AskForGroups(const Field& field, const Words& aggregate, Question& question
       field.name);
   question.commands = {Joined({aggregate, PartsOf(steps)})};
   question.kinds.emplace_back("groups");
-  question.judge = [&field](Replies replies, const Matches& matches, const Keys& /*keys*/) {
+  question.judge = [&field](Replies replies, const Matches& matches, const Facts& /*facts*/) {
     std::map<bool, Numbers> groups;
     for (const double number : SortedNumbers(matches, field)) groups[number > 0].push_back(number);
     if (replies[0].items.size() != 1 + groups.size())
@@ -237,7 +263,7 @@ void AskForRows(Random& random, const Field& field, const Words& aggregate, Ques
       fmt::format("APPLY @{}*2 AS twice FILTER @twice<9 SORTBY 2 @twice ASC", field.name);
   question.commands = {Joined({aggregate, PartsOf(steps), page.Options()})};
   question.kinds.emplace_back("rows");
-  question.judge = [page, &field](Replies replies, const Matches& matches, const Keys& /*keys*/) {
+  question.judge = [page, &field](Replies replies, const Matches& matches, const Facts& /*facts*/) {
     Numbers order = SortedNumbers(matches, field);
     std::erase_if(order, [](double number) { return number * 2 >= 9; });
     if (replies[0].items.size() != 1 + page.SizeWith(order.size()))
@@ -271,6 +297,102 @@ void AskForAggregation(Random& random, const Index& index, const Field& field,
   AskForRows(random, field, aggregate, question);
 }
 
+// Returns the expected score of each match, by its key.
+std::map<std::string, double> ScoresOf(const Index& index, const Clause& filter,
+                                       const Matches& matches, const Corpus& corpus) {
+  std::map<std::string, double> scores;
+  for (const Document* match : matches)
+    scores[match->key] = index.score * filter.score(*match, corpus);
+  return scores;
+}
+
+// Says how a search orders its documents. Without a field, the highest score comes first.
+struct ScoredOrder {
+  const Field* sorted = nullptr;
+  bool descends = false;
+  const Field* vector = nullptr;  // the field of KNN
+  Numbers center = {};
+};
+
+// Judges a reply that has all matches with their scores. `entered` lists the documents in the order
+// in which they entered the index.
+std::string JudgeRanking(const Index& index, const ScoredOrder& order, const Response& reply,
+                         const Response& entered, Matches left,
+                         const std::map<std::string, double>& scores) {
+  if (order.vector != nullptr)
+    std::erase_if(left, [&](auto* one) { return (*one)[order.vector->name].points.empty(); });
+  std::string fault = JudgeSize(reply, left.size(), {}, 2);
+  SortKey last_value;
+  double last_tie = 0;
+  for (std::size_t i = 1; fault.empty() && i < reply.items.size(); i += 2) {
+    const std::string& key = reply.items[i].bytes;
+    const std::string& score = reply.items[i + 1].bytes;
+    const Document* const document = TakeDocument(left, key);
+    if (document == nullptr) return key + " is wrong or repeated";
+    if (!HasNumber({{key, score}}, key, scores.at(key)))
+      return fmt::format("{} must have the score {}", key, scores.at(key));
+    const SortKey value = order.sorted != nullptr ? SortKeyOf(index, *order.sorted, *document)
+                                                  : std::pair(-std::stod(score), std::string());
+    const auto place = std::ranges::find(entered.items, key, &Response::bytes);
+    const double tie =
+        order.vector != nullptr && order.sorted == nullptr
+            ? DistanceOf(*order.vector, order.center, (*document)[order.vector->name].points[0])
+            : static_cast<double>(place - entered.items.begin());
+    if (i > 1 && (value == last_value ? tie < last_tie - 1e-12
+                                      : ComesFirst(value, last_value, order.descends)))
+      return key + " is in a wrong place";
+    last_value = value;
+    last_tie = tie;
+  }
+  return fault;
+}
+
+// Asks for all matches with their scores, and for a page without scores, which must agree.
+void AskForRanking(Random& random, const Index& index, ClauseGenerator& clauses,
+                   const ScoredOrder& order, Question& question) {
+  const Page page = DrawPage(random);
+  const std::string query = order.vector == nullptr
+                                ? question.filter.text
+                                : NearestOf(question.filter, 1000, *order.vector,
+                                            clauses.AddParameter(BlobOf(order.center)));
+  Words search = Joined({{"FT.SEARCH", index.name, query, "NOCONTENT"}, clauses.Options()});
+  if (order.sorted != nullptr)
+    Append(search, {"SORTBY", order.sorted->name, order.descends ? "DESC" : "ASC"});
+  question.commands = {Joined({search, {"WITHSCORES"}, Page().Options()}),
+                       Joined({{"FT.SEARCH", index.name, "*", "NOCONTENT"}, Page().Options()}),
+                       Joined({search, page.Options()})};
+  question.kinds.push_back(fmt::format("{}{}scores", order.sorted != nullptr ? "sorted_" : "",
+                                       order.vector != nullptr ? "nearest_" : ""));
+  question.judge = [order, page, filter = question.filter, &index](
+                       Replies replies, const Matches& matches, const Facts& facts) {
+    std::string fault = JudgeRanking(index, order, replies[0], replies[1], matches,
+                                     ScoresOf(index, filter, matches, facts.corpus));
+    if (fault.empty()) fault = JudgeSize(replies[2], replies[0].items.size() / 2, page, 1);
+    for (std::size_t i = 1; fault.empty() && i < replies[2].items.size(); ++i) {
+      if (replies[2].items[i].bytes != replies[0].items[2 * (page.offset + i) - 1].bytes)
+        fault = "the page must be a part of the whole order";
+    }
+    return fault;
+  };
+}
+
+void AskForAddedScores(const Index& index, const ClauseGenerator& clauses, Question& question) {
+  question.commands = {Joined({{"FT.AGGREGATE", index.name, question.filter.text, "ADDSCORES"},
+                               clauses.Options(),
+                               {"LOAD", "1", "@__key"}})};
+  question.kinds.emplace_back("added_scores");
+  question.judge = [filter = question.filter, &index](Replies replies, const Matches& matches,
+                                                      const Facts& facts) {
+    std::map<std::string, Content> rows;
+    for (const Response& row : replies[0].items) rows[ContentOf(row)["__key"]] = ContentOf(row);
+    for (const auto& [key, score] : ScoresOf(index, filter, matches, facts.corpus)) {
+      if (!HasNumber(rows[key], "__score", score))
+        return fmt::format("{} must have the score {}", key, score);
+    }
+    return JudgeSize(replies[0], matches.size(), {}, 1);
+  };
+}
+
 Clause AllDocuments() {
   return {"*", [](const Document& /*document*/) { return true; }};
 }
@@ -280,7 +402,9 @@ Clause AllDocuments() {
 Question Question::Draw(Random& random, const Index& index) {
   const int dialect = random.OneIn(4) ? 1 : 2;
   ClauseGenerator clauses(random, index, dialect);
-  Question question = {.filter = clauses.Draw()};
+  const std::uint64_t choice = random.Uniform(7);
+  Question question = {.filter = clauses.MaybeRestrictKeys(clauses.Draw())};
+  if (choice != 3) question.filter = clauses.MaybeAddFilters(question.filter);
   question.kinds = Joined({clauses.kinds(), {fmt::format("dialect_{}", dialect)}});
   question.kinds.emplace_back(index.is_on_json ? "json" : "hashes");
   const Words search = Joined({{"FT.SEARCH", index.name, question.filter.text}, clauses.Options()});
@@ -290,9 +414,8 @@ Question Question::Draw(Random& random, const Index& index) {
   const Field* const vector =
       DrawFieldIf(random, index, [](const Field& one) { return one.type == Type::kVector; });
   const Field* const single_number = DrawFieldIf(random, index, [&index](const Field& one) {
-    return one.name == "m" || (one.name == "n" && !index.is_on_json);
+    return one.is_indexed && (one.name == "m" || (one.name == "n" && !index.is_on_json));
   });
-  const std::uint64_t choice = random.Uniform(7);
   if (choice == 0) {
     AskForContents(random, index, search, question);
   } else if (choice == 1 && sorted != nullptr) {
@@ -304,6 +427,33 @@ Question Question::Draw(Random& random, const Index& index) {
   } else {
     AskForKeys(search, random.Uniform(6), question);
   }
+  return question;
+}
+
+Question Question::ForScores(Random& random, const Index& index) {
+  const int dialect = random.OneIn(4) ? 1 : 2;
+  ClauseGenerator clauses(random, index, dialect);
+  const bool aggregates = random.OneIn(5);
+  Question question = {.filter = clauses.MaybeRestrictKeys(clauses.Draw())};
+  if (!aggregates) question.filter = clauses.MaybeAddFilters(question.filter);
+  question.kinds = clauses.kinds();
+  if (aggregates) {
+    AskForAddedScores(index, clauses, question);
+    return question;
+  }
+  ScoredOrder order;
+  if (random.OneIn(2)) {
+    order.sorted =
+        DrawFieldIf(random, index, [](const Field& one) { return one.type <= Type::kText; });
+    order.descends = order.sorted != nullptr && random.OneIn(2);
+  }
+  if (dialect == 2 && random.OneIn(3)) {
+    order.vector =
+        DrawFieldIf(random, index, [](const Field& one) { return one.type == Type::kVector; });
+    if (order.vector != nullptr)
+      order.center = DrawVector(random, DimensionsOf(order.vector->name));
+  }
+  AskForRanking(random, index, clauses, order, question);
   return question;
 }
 

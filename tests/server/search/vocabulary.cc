@@ -101,7 +101,17 @@ std::string Folded(std::string_view text) {
   return folded;
 }
 
+std::string InUpperCase(std::string_view text) {
+  std::string upper;
+  for (const char byte : text) {
+    upper += static_cast<char>(std::toupper(static_cast<unsigned char>(byte)));
+    if (upper.ends_with("ä")) upper.replace(upper.size() - 2, 2, "Ä");
+  }
+  return upper;
+}
+
 Words WordsOf(std::string_view text) {
+  text = text.substr(0, text.find_last_not_of(' ') + 1);  // Some texts end in thousands of spaces.
   Words words(1);
   for (std::size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '\\') {
@@ -120,8 +130,9 @@ Words WordsOf(std::string_view text) {
 
 std::string StemOf(const std::string& folded_word) {
   static const std::map<std::string, std::string> kStems = {
-      {"jumps", "jump"},  {"jumping", "jump"}, {"jumped", "jump"},       {"apple", "appl"},
-      {"apples", "appl"}, {"cats", "cat"},     {"connection", "connect"}};
+      {"jumps", "jump"},         {"jumping", "jump"},        {"jumped", "jump"},
+      {"apple", "appl"},         {"apples", "appl"},         {"cats", "cat"},
+      {"connection", "connect"}, {"snake_case", "snake_cas"}};
   const auto found = kStems.find(folded_word);
   return found == kStems.end() ? folded_word : found->second;
 }
