@@ -57,7 +57,11 @@ TEST(AggregateExpressionTest, OperatorsAndFunctionsHaveTheirDocumentedResults) {
       {"timefmt(@a)", "2023-11-14T22:13:20Z"}, {"timefmt(day(@a), '%F %T')", "2023-11-14 00:00:00"},
       {"@a - hour(@a)", "800"}, {"@a - minute(@a)", "20"}, {"year(@a)", "2023"},
       {"monthofyear(@a)", "10"}, {"dayofmonth(@a)", "14"}, {"dayofweek(@a)", "2"},
-      {"dayofyear(@a)", "317"}, {"year(inf)", "null"}};
+      {"dayofyear(@a)", "317"}, {"year(inf)", "null"}, {"year(-1)", "null"}, {"hour(-1)", "null"},
+      {"year(253402300799)", "9999"}, {"timefmt(253402300800)", "null"}, {"timefmt(0, '')", ""},
+      {"2 < 2", "0"}, {"2 > 2", "0"}, {"-7 % 4", "-3"}, {"'+5' + 1", "6"}, {"!NULL", "1"},
+      {"!split('')", "1"}, {"!split('x')", "0"}, {"to_str(NULL)", "(null)"},
+      {"upper('`az{')", "`AZ{"}, {"lower('@AZ[')", "@az["}};
   // clang-format on
   for (const auto& [expression, want] : kCases) EXPECT_EQ(Evaluate(expression), want) << expression;
 }

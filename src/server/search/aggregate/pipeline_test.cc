@@ -266,6 +266,53 @@ TEST(AggregatePipelineTest, StatisticsMatchTheirDefinitions) {
   }
 }
 
+TEST(AggregatePipelineTest, AReducerWithoutValuesHasItsDocumentedResult) {
+  const std::pair<std::string, std::string> kCases[] = {{"SUM 1 @a", "0"},
+                                                        {"MIN 1 @a", "inf"},
+                                                        {"MAX 1 @a", "-inf"},
+                                                        {"AVG 1 @a", "nan"},
+                                                        {"STDDEV 1 @a", "0"},
+                                                        {"QUANTILE 2 @a 0.5", "nan"},
+                                                        {"COUNT_DISTINCT 1 @a", "0"},
+                                                        {"COUNT_DISTINCTISH 1 @a", "0"},
+                                                        {"TOLIST 1 @a", "[]"},
+                                                        {"RANDOM_SAMPLE 2 @a 5", "[]"},
+                                                        {"FIRST_VALUE 1 @a", "null"}};
+  for (const auto& [reducer, want] : kCases) {
+    EXPECT_THAT(RowsOf("GROUPBY 0 REDUCE " + reducer + " AS x", {{{"b", "1"}}, {{"b", "2"}}}),
+                ElementsAre("x=" + want))
+        << reducer;
+  }
+  EXPECT_THAT(RowsOf("GROUPBY 0 REDUCE STDDEV 1 @a AS x", Countdown(1)), ElementsAre("x=0"));
+}
+
+TEST(AggregatePipelineTest, EachDirectionOrdersTextsByTheirBytesAndPutsMissingValuesLast) {
+  const std::vector<TestDocument> documents = {{{"a", "1"}},
+                                               {{"a", "2"}, {"s", "9"}},
+                                               {{"a", "3"}, {"s", "b"}},
+                                               {{"a", "4"}, {"s", "10"}},
+                                               {{"a", "5"}, {"s", "C"}}};
+  const auto order = [&](const std::string& keys) {
+    return RowsOf("SORTBY " + keys + " GROUPBY 0 REDUCE TOLIST 1 @a AS x", documents);
+  };
+  const auto first = [&](const std::string& arguments) {
+    return RowsOf("GROUPBY 0 REDUCE FIRST_VALUE " + arguments + " AS x", documents);
+  };
+  EXPECT_THAT(order("2 @s ASC"), ElementsAre("x=[4,2,5,3,1]"));
+  EXPECT_THAT(order("2 @s DESC"), ElementsAre("x=[3,5,2,4,1]"));
+  EXPECT_THAT(order("4 @b ASC @a DESC"), ElementsAre("x=[5,4,3,2,1]"));
+  EXPECT_THAT(first("3 @a BY @s"), ElementsAre("x=4"));
+  EXPECT_THAT(first("4 @a BY @s ASC"), ElementsAre("x=4"));
+  EXPECT_THAT(first("4 @a BY @s DESC"), ElementsAre("x=3"));
+}
+
+TEST(AggregatePipelineTest, AResultWithoutANameIsNamedAfterItsArguments) {
+  EXPECT_THAT(RowsOf("APPLY @a+1", Countdown(1)), ElementsAre("a=1 @a+1=2"));
+  EXPECT_THAT(
+      RowsOf("GROUPBY 0 REDUCE QUANTILE 2 @a 0.5 REDUCE COUNT_DISTINCTISH 1 @s", Countdown(3)),
+      ElementsAre("__generated_aliasquantilea,0.5=2 __generated_aliascount_distinctishs=1"));
+}
+
 TEST(AggregatePipelineTest, AListJoinsAGroupForEachElement) {
   EXPECT_THAT(
       RowsOf("APPLY split(@s) AS s APPLY split(@t) AS t GROUPBY 2 @s @t "
@@ -285,6 +332,10 @@ TEST(AggregatePipelineTest, ASampleCanHoldLateRows) {
 
 TEST(AggregatePipelineTest, OnlyTheFirstSortMovesBeforeALimit) {
   EXPECT_THAT(RowsOf("LIMIT 0 2 SORTBY 1 @a", Countdown(5)), ElementsAre("a=1", "a=2"));
+  EXPECT_THAT(RowsOf("LIMIT 0 1 APPLY @a*2 AS b SORTBY 1 @b", Countdown(5)),
+              ElementsAre("a=1 b=2"));
+  EXPECT_THAT(RowsOf("SORTBY 1 @a GROUPBY 1 @a LIMIT 0 1 SORTBY 2 @a DESC", Countdown(5)),
+              ElementsAre("a=5"));
   EXPECT_THAT(RowsOf("SORTBY 1 @a LIMIT 0 2 SORTBY 2 @a DESC", Countdown(5)),
               ElementsAre("a=2", "a=1"));
 }
