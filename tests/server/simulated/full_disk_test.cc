@@ -201,6 +201,28 @@ SIM_TEST(FullDiskTest, ARefusedPushInAnyFormOfRequestMakesTheOpenJobsReturn) {
   }
 }
 
+SIM_TEST(FullDiskTest, ARefusedScriptCountsAsAPushIfAnyOfItsKeysIsAJobQueue) {
+  GuardQueues(*this);
+  const std::uint64_t mark = service::LowSpaceMark(settings);
+  const std::string take = R"lua(EVAL "return redis.call('ZPOPMIN', 'qz')" 1 qz)lua";
+  const std::string push =
+      R"lua(EVAL "for _, key in ipairs(KEYS) do redis.call('LPUSH', key, 'a') end" 3 )lua";
+  for (const char* keys : {"qready a b", "a qready b", "a b qready"}) {
+    SCOPED_TRACE(keys);
+    Ask(kFillOneJobEach);
+    RespClient scheduler = Connect();
+    scheduler.Ask(take);
+    fs.LimitSpace(2 * mark - mark / 10);
+    Pass(200);
+    ASSERT_THAT(Connect().Ask(push + keys), HasSubstr("TRYAGAIN no space"));
+    fs.Heal();
+    Pass(200);
+    EXPECT_EQ(scheduler.Ask(take), "[]");
+    Pass(25'000);
+    EXPECT_EQ(Ask("ZCARD qz"), "1");
+  }
+}
+
 // Jobs that kept returning could never drain the disk, so the next pop must still confirm.
 SIM_TEST(FullDiskTest, AnotherRefusedWriteInAnyFormOfRequestOverridesOnlyAClose) {
   for (const char* form : kRequestForms) {

@@ -20,10 +20,11 @@ bool NoteRefusedCommand(Service& service, const Pipeline& pipeline, std::size_t 
     const Command& command = pipeline.commands()[i];
     if (command.spec == nullptr || !command.spec->writes()) continue;
     service.jobs.refused_write.Note(service.clock.MonotonicNanos());
+    if (command.spec->has(kPops)) continue;
     const Arguments args = pipeline.ArgsOf(command);
-    const std::size_t key = command.spec->KeysOf(args).Front();
-    if (key != 0 && !command.spec->has(kPops) && options->queues.Matches(ClientKey(args[key])))
-      pushes = true;
+    const KeyIndexes keys = command.spec->KeysOf(args);
+    for (std::size_t key = keys.Front(); key != 0 && !pushes; key = keys.After(key))
+      pushes = options->queues.Matches(ClientKey(args[key]));
   }
   if (pushes) service.jobs.refused_pushes.Add();
   return pushes;
