@@ -1,5 +1,6 @@
 // A model of a sharded cluster without Raft, in which a round is one second. Steps take effect
-// after random delays. Every round checks the safety rules of the balancer.
+// after random delays. Every round checks the balancer's steps against the model's true state, and
+// against the reports (step_audit_test_util.h).
 #pragma once
 
 #include <algorithm>
@@ -14,6 +15,7 @@
 
 #include "base/random.h"
 #include "sharding/balancer.h"
+#include "sharding/step_audit_test_util.h"
 
 namespace beachdb::sharding {
 
@@ -65,6 +67,7 @@ class ClusterModel {
   }
   void RestartBalancer() {
     balancer_ = {};
+    audit_ = {};
     for (Delivery& delivery : in_flight_) delivery.is_remembered = false;
   }
   void Send(const ShardStep& step) {
@@ -92,7 +95,9 @@ class ClusterModel {
       if (nodes.contains(node) && IsDrained(map_, node)) nodes.erase(node);
     }
     Report();
-    for (const ShardStep& step : balancer_.NextSteps(map_, options)) {
+    const std::vector<ShardStep> next_steps = balancer_.NextSteps(map_, options);
+    audit_.Check(map_, options, next_steps);
+    for (const ShardStep& step : next_steps) {
       CheckStep(step);
       ++steps[step.what];
       Send(step);
@@ -233,7 +238,6 @@ class ClusterModel {
   void CheckStep(const ShardStep& step) {
     const Shard& shard = shards.at(step.shard);
     SCOPED_TRACE(testing::Message() << "round " << round_ << ", shard " << step.shard);
-    EXPECT_TRUE(map_.IsRetired(cluster::ParentOf(step.shard)));
     for (const Delivery& earlier : in_flight_) {
       // A step is outdated if the members or the leader have changed for another reason.
       EXPECT_FALSE(earlier.is_remembered && earlier.step.shard == step.shard &&
@@ -370,6 +374,7 @@ class ClusterModel {
   NodeId last_id_ = 0;
   ShardMap map_{0, 0};  // No node is the map's own, so any of them can fall silent.
   Balancer balancer_;
+  StepAudit audit_;
   std::vector<Delivery> in_flight_;
 };
 
