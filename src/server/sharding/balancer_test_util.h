@@ -107,9 +107,13 @@ class ClusterModel {
 
   // Returns the number of rounds that the balancer has needed, or -1 if it does not come to rest.
   int RunUntilRest(int rounds_max = 5000) {
+    // The departure of a drained node can lower the number of replicas, which allows more steps.
+    const auto is_leaving = [this](NodeId id) { return nodes.contains(id) && IsDrained(map_, id); };
     for (int rounds = 1; rounds <= rounds_max; ++rounds) {
       RunRound();
-      if (in_flight_.empty() && Describe().is_balanced) return rounds;
+      if (in_flight_.empty() && std::ranges::none_of(settings.draining, is_leaving) &&
+          Describe().is_balanced)
+        return rounds;
     }
     return -1;
   }
