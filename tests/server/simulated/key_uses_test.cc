@@ -1,6 +1,8 @@
 // Checks which requests count as uses of a key, as OBJECT IDLETIME and OBJECT FREQ show them.
 #include <string>
 
+#include <fmt/format.h>
+
 #include "service/eviction/access_table.h"
 #include "tests/server/simulated/sim_http.h"
 #include "tests/server/simulated/sim_server.h"
@@ -90,6 +92,25 @@ SIM_TEST(KeyUsesTest, ACommandRaisesTheFrequencyOnceOrNotAtAll) {
     ASSERT_EQ(Connect().AskWords({"RESTORE", "k", "0", payload, "REPLACE", "FREQ", "1"}), "OK");
     Ask(lines);
     EXPECT_EQ(Ask("OBJECT FREQ k"), frequency) << lines;
+  }
+}
+
+// Above 6, a use raises the counter only by chance, so a second count shows only among many keys.
+SIM_TEST(KeyUsesTest, ACommandThatReadsAndWritesAKeyCountsOnce) {
+  ASSERT_EQ(Ask("CONFIG SET maxmemory-policy allkeys-lfu"), "OK");
+  const struct {
+    const char *create, *update;
+  } kCases[] = {{"SET {} 1", "INCR {}"},           {"SET {} 1", "APPEND {} 2"},
+                {"SET {} 1", "SET {} 2 GET"},      {"SET {} 1", "EXPIRE {} 100"},
+                {"HSET {} f 1", "HINCRBY {} f 1"}, {"RPUSH {} a b", "LPOP {}"},
+                {"SADD {} a", "SADD {} b"},        {"ZADD {} 1 a", "ZINCRBY {} 1 a"}};
+  int number = 0;
+  for (const auto& [create, update] : kCases) {
+    for (int i = 0; i < 100; ++i) {
+      const std::string key = fmt::format("k{}", ++number);
+      Ask(fmt::format(fmt::runtime(create), key) + '\n' + fmt::format(fmt::runtime(update), key));
+      ASSERT_EQ(Ask("OBJECT FREQ " + key), "6") << update;
+    }
   }
 }
 
