@@ -124,6 +124,22 @@ TEST(PredecessorTest, AFileThatIsTornAtAnyByteKeepsItsCompleteTransactions) {
   }
 }
 
+TEST(PredecessorTest, OnlyTheLastFileMayBeTorn) {
+  const std::string names[] = {"base", "i1", "i2", "i3"};
+  for (const std::string& torn : names) {
+    SCOPED_TRACE(torn);
+    Files files{{kManifest,
+                 "file base seq 1 type b\nfile i1 seq 1 type i\nfile i2 seq 2 type i\n"
+                 "file i3 seq 3 type i\n"}};
+    for (const std::string& name : names)
+      files["appendonlydir/" + name] = Aof(name == torn ? "INCR a|MULTI|INCR a" : "INCR a");
+    if (torn == "i3")
+      EXPECT_EQ(Volume(files).Serve(), R"("4")");
+    else
+      EXPECT_THAT(Volume(files).Serve(), testing::ContainsRegex(torn + ": .*another file follows"));
+  }
+}
+
 TEST(PredecessorTest, TheManifestGivesTheFilesAndTheirOrder) {
   Volume volume(Files{{kManifest,
                        "file \"i \\x31\" seq 1 type i\n# note\nfile old seq 1 type h\nfile base "
