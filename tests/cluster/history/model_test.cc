@@ -57,8 +57,7 @@ constexpr std::array kCommands = {
     "MULTI\nCOPY {1}{0} u{0}\nDEL {1}{0}\nRENAME u{0} {1}{0}\nEXEC",
     "SET \"\" {3}",
 };
-constexpr std::array kRareCommands = {"FLUSHALL", "FLUSHDB", "BEACH.DELRANGE h t",
-                                      "MULTI\nFLUSHDB\nSET t{0} {3}\nEXEC"};
+constexpr std::array kRangeDeletions = {"FLUSHALL", "FLUSHDB", "BEACH.DELRANGE h t"};
 
 class HistoryModel : public HistorySim {
  public:
@@ -66,8 +65,8 @@ class HistoryModel : public HistorySim {
 
   void Write(int count) {
     for (int i = 0; i < count; ++i) {
-      const char* const command = Below(50) == 0 ? kRareCommands[Below(kRareCommands.size())]
-                                                 : kCommands[Below(kCommands.size())];
+      const std::string command =
+          Below(40) == 0 ? RangeDeletion() : kCommands[Below(kCommands.size())];
       Ask(0, fmt::format("SELECT {}\n", Below(4) == 0 ? 1 : 0) +
                  fmt::format(fmt::runtime(command), Tag(), Name(), Name(), Below(6),
                              std::string(9000, Name())));
@@ -100,6 +99,15 @@ class HistoryModel : public HistorySim {
   std::size_t Below(std::size_t end) { return random_.Next() % end; }
   char Name() { return "thlszx"[Below(6)]; }
   std::string Tag() { return std::array{"{a}", "{b}", "{c}"}[Below(3)]; }
+
+  // Returns a deletion of a range, which often shares a transaction with earlier or later writes.
+  std::string RangeDeletion() {
+    const std::string deletion = kRangeDeletions[Below(kRangeDeletions.size())];
+    if (Below(3) == 0) return deletion;
+    const auto writes = [&] { return Below(3) == 0 ? "" : "SET t{0} {3}\nSET r{0} {3}\n"; };
+    const std::string before = writes(), after = writes();
+    return "MULTI\n" + before + deletion + '\n' + after + "EXEC";
+  }
 
   std::map<std::string, std::string> LiveKeys() {
     std::vector<std::shared_ptr<Db>> databases;
