@@ -38,6 +38,24 @@ class PositionTest(MigrationTest):
             self.assertEqual(keys_by_database(target), keys_by_database(primary))
             self.beach("--connect", target.socket, "follow", "--detach")
 
+    def test_a_follower_that_stops_within_a_batch_continues_in_the_database_of_that_write(self) -> None:
+        source, target = self.redis(), self.beachd("beachd", "--max-value-size", "1kb")
+        follower = self.follow(source, target)
+        follower.catch_up()
+        follower.kill()
+        # Redis sends no SELECT between the writes of one database, so only the stored position names it.
+        databases = self.random.sample(range(16), 5)
+        for size, database in enumerate(databases, start=1):
+            source("SET", "before", 1, database=database)
+            source("SET", "refused", "x" * (1024 * size + 1), database=database)
+            source("SET", "after", 1, database=database)
+        for size, database in enumerate(databases, start=1):
+            self.assertIn("max-value-size", self.beach("--connect", target.socket, "follow", source.socket, code=2))
+            self.assertEqual(keys_by_database(target)[database], [b"before"])
+            target("CONFIG", "SET", "max-value-size", f"{size + 1}kb")
+        self.follow(source, target).catch_up()
+        self.assertEqual(keys_by_database(target), keys_by_database(source))
+
     def test_a_promoted_replica_continues_the_copy_under_its_new_id(self) -> None:
         primary, replica = self.primary_and_replica()
         target = self.beachd()
