@@ -25,7 +25,7 @@ struct GroupId {
 // The newest version that this build understands. Peer messages, log entries and the file NODE
 // share one sequence of versions. A node sends a peer only the messages of that peer's version, and
 // writes only the records of the cluster's version (see Membership::version).
-inline constexpr std::uint32_t kProtocolVersion = 3;
+inline constexpr std::uint32_t kProtocolVersion = 4;
 // The version of release 0.3.0. A record keeps it unless it has a field of a later version.
 inline constexpr std::uint32_t kFirstVersion = 1;
 // A cluster needs this version before it can be sharded.
