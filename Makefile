@@ -309,7 +309,7 @@ crash-check: ## kill processes at every failpoint and at random moments: three m
 	@bin/crash run --dir build/crash-check
 
 .PHONY: check-upgrade
-check-upgrade: ## upgrade an unsharded and a sharded cluster of release 0.4.0 node by node, under load
+check-upgrade: ## upgrade an unsharded and a sharded cluster of release 0.5.0 node by node, under load
 	@scripts/setup/install-packages test
 	@scripts/setup/install-rust
 	@scripts/build release beach beachd

@@ -13,7 +13,7 @@ from helm import CHART, HELM, NAMESPACE, Helm
 from kubelet import Kubelet, State
 from steps import ROOT, Failure, check
 
-RELEASED_CHART = ROOT / "tests/packages/released/chart/beachdb-0.4.0.tgz"
+RELEASED_CHART = ROOT / "tests/packages/released/chart/beachdb-0.5.0.tgz"
 STATEFUL_SET = f"{APPS}/statefulsets/shop-beachdb"
 BUDGET = f"/apis/policy/v1/namespaces/{NAMESPACE}/poddisruptionbudgets/shop-beachdb"
 
