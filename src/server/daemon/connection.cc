@@ -98,6 +98,8 @@ void Connection::Receive() {
     shaking_hands_ = false;
     session_.SetCertifiedName(stream_->certified_name());
   }
+  if (*got > 0 && unparsed() == 0 && is_idle())
+    dispatcher_.NoteSilence(loop_.now - std::max(received_at_, sent_at_));
   if (*got > 0) received_at_ = loop_.now;
   if (*got == 0 || phase_ != Phase::kOpen) return;
   receiving_.Moved(*got);
@@ -173,7 +175,8 @@ bool Connection::FillPipeline() {
     }
     if (*size > 0 && !loop_.request.args.empty()) {
       holds_pop_ = (loop_.holds_pops || has_receipts()) && NoteRequestOfWorker();
-      if (!(holds_pop_ ? TimeOutHeldPop() : session_.Admit(loop_.request, *pipeline_))) break;
+      if (holds_pop_) CloseIfHeldPopIsDue();
+      if (holds_pop_ || !session_.Admit(loop_.request, *pipeline_)) break;
       ++requests_of_input_;
     }
     parsed_ += *size;
@@ -319,15 +322,11 @@ bool Connection::NoteRequestOfWorker() {
   return holds;
 }
 
-bool Connection::TimeOutHeldPop() {
-  if (loop_.now < held_pop_ends_at_ || !pipeline_->done() ||
-      session_.replies != service::Session::Replies::kOn)
-    return false;
-  protocol::Reply reply(out_.tail(), session_.dialect);
-  reply.Begin();
-  reply.NullArray().End(loop_.request.id);
-  holds_pop_ = false;
-  return true;
+// The pop has not looked at its keys, so it must not get the null reply of an empty list.
+void Connection::CloseIfHeldPopIsDue() {
+  if (loop_.holds_pops && loop_.now >= held_pop_ends_at_ && pipeline_->done() && !has_receipts() &&
+      protocol::IsResp(session_.dialect))
+    session_.closing = true;
 }
 
 void Connection::TakeReceiptNews(service::ReceiptNews& news) {
@@ -473,8 +472,7 @@ bool Connection::Sweep() {
   if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
   if (has_pending()) return must_poll || gone();
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
-  const bool idle =
-      needs_input_ && unsent() == 0 && !rdb_ && (pipeline_ == nullptr || pipeline_->done());
+  const bool idle = is_idle();
   if (phase_ == Phase::kLingering &&
       (silence > kLinger ||
        loop_.now - lingering_since_ >

@@ -158,9 +158,9 @@ class Connection {
   // Shows the parsed request to the receipts, and returns whether it must be held back.
   // REQUIRES: the server holds pops, or the connection has receipts.
   bool NoteRequestOfWorker();
-  // Answers the pop that is held back if it is next and its timeout has passed. Returns whether it
-  // has.
-  bool TimeOutHeldPop();
+  // Closes the connection if a stopping server has held its next request, a pop, beyond its
+  // timeout.
+  void CloseIfHeldPopIsDue();
   void TakeReceiptNews(service::ReceiptNews& news);
   OpenReceipts::Client ClientState() const;
 
@@ -190,6 +190,11 @@ class Connection {
   std::size_t unsent() const { return out_.size(); }
   // Returns whether a pipeline has left the connection, and has not come back yet.
   bool has_pending() const { return dispatcher_.runs() > 0; }
+  // Returns whether the client has the replies to all the requests that it has sent completely.
+  bool is_idle() const {
+    return !has_pending() && needs_input_ && unsent() == 0 && !rdb_ &&
+           (pipeline_ == nullptr || pipeline_->done());
+  }
   bool tracks() const { return session_.tracking != nullptr && phase_ == Phase::kOpen && !rdb_; }
 
   service::Service& service_;

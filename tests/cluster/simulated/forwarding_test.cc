@@ -121,7 +121,7 @@ CLUSTER_TEST(ForwardingTest, TheLogOmitsAReplyWhoseTicketIsTooLargeAndTheJobRetu
   Form(3);
   const std::string queue(9000, 'q');
   RespClient worker = Connect(1);
-  EXPECT_EQ(worker.Ask("RPUSH " + queue + " job"), "1");
+  EXPECT_EQ(Ask(1, "RPUSH " + queue + " job"), "1");
   Block(0, 1);
   worker.Send("LPOP " + queue);
   WaitUntil("the pop is committed", [&] { return ServiceOf(0).jobs.written == 1; });

@@ -130,8 +130,7 @@ SIM_TEST(FullDiskTest, WhatExceedsTheReserveMakesNoPopFail) {
   EXPECT_THAT(logged, HasSubstr("does not fit into the reserve"));
   EXPECT_EQ(Ask("LPOP qsmall"), R"("a")");
   EXPECT_EQ(service().jobs.written, 1u);
-  EXPECT_THAT(Ask("LPOP qsmall\nLMOVE ql to LEFT LEFT"),
-              StartsWith(R"("b", -LOADING TRYAGAIN no space)"));
+  EXPECT_THAT(Ask("LPOP qsmall\nLMOVE ql to LEFT LEFT"), StartsWith(R"("b", -LOADING TRYAGAIN no space)"));
   EXPECT_EQ(Ask("LLEN ql\nDEL ql"), "2, 1");
 }
 
@@ -184,7 +183,7 @@ SIM_TEST(FullDiskTest, ARefusedPushInAnyFormOfRequestMakesTheOpenJobsReturn) {
       RespClient worker = Connect();
       std::optional closer(Connect());
       RespClient scheduler = Connect();
-      worker.Ask("LPOP qnext");
+      worker.Ask("INCR pops\nLPOP qnext");  // After this write, a refusal leaves it connected.
       closer->Ask("LPOP qclose");
       scheduler.Ask(script);
       if (is_refused) fs.LimitSpace(2 * mark - mark / 10);

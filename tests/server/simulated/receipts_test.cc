@@ -1,4 +1,5 @@
 // Tests which commands get receipts, and what confirms them.
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -98,7 +99,13 @@ SIM_TEST(ReceiptsTest, AllThatACommandHasTakenReturnsAfterAPowerCut) {
       Ask(select + kFillQueues);
       const std::string whole = Ask(select + kReadQueues);
       RespClient worker = Connect();
-      worker.Ask(select + command);
+      // If the network delayed a pop until the previous one had its reply, it would confirm that.
+      const std::string lines = select + command;
+      log.HoldTurns();
+      worker.Send(lines);
+      Pass();
+      log.Release();
+      worker.Read(1 + static_cast<int>(std::ranges::count(lines, '\n')));
       CutPower();
       EXPECT_NE(Ask(select + kReadQueues), whole);
       Pass(kUntilReturnMs);
@@ -351,10 +358,10 @@ SIM_TEST(ReceiptsTest, ARefusedRequestMakesTheConnectionsJobReturn) {
   settings.deadline = 100 * service::kMillisecond;
   RespClient worker = Connect();
   Client native = Native();
-  worker.Ask("LPOP q");
+  worker.Ask("INCR pops\nLPOP q");  // After this write, a refusal leaves the connection open.
   EXPECT_EQ(native.Call({"LPOP", "q"}).bytes, "b");
   log.HoldBarriers();
-  EXPECT_THAT(worker.Ask("GET revoked"), StartsWith("-LOADING TRYAGAIN the deadline"));
+  EXPECT_THAT(worker.Ask("GET revoked"), StartsWith("-TRYAGAIN the deadline"));
   EXPECT_EQ(worker.Ask("LPOP q"), "nil");
   EXPECT_EQ(native.Call({"GET", "revoked"}).status.error().code(), Code::kBusy);
   log.Release();
@@ -372,7 +379,7 @@ SIM_TEST(ReceiptsTest, AFailedWriteOnAnotherConnectionOverridesACloseAndASchedul
   worker->Ask("LPOP ql");
   scheduler.Ask(script);
   log.HoldTurns();
-  EXPECT_EQ(Ask("RPUSH q2 a\nPING"), "(closed)") << "the outcome is unknown";
+  EXPECT_THAT(Ask("RPUSH q2 a"), StartsWith("-UNKNOWN"));
   log.Release();
   worker.reset();
   EXPECT_EQ(scheduler.Ask(script), "[]");
@@ -391,7 +398,7 @@ SIM_TEST(ReceiptsTest, OnlyAFailedPushToAJobQueueOverridesTheNextRequestAndOnlyO
       RespClient worker = Connect();
       worker.Ask(takes);
       log.HoldTurns();
-      EXPECT_EQ(Ask(failed), RespClient::kClosed);
+      EXPECT_THAT(Ask(failed), StartsWith(failed == "LPOP q3" ? RespClient::kClosed : "-UNKNOWN"));
       log.Release();
       worker.Ask(takes);
       Pass(kUntilReturnMs);
@@ -399,16 +406,6 @@ SIM_TEST(ReceiptsTest, OnlyAFailedPushToAJobQueueOverridesTheNextRequestAndOnlyO
           << takes << ", then " << failed;
     }
   }
-}
-
-SIM_TEST(ReceiptsTest, EachRefusalOfAPipelineGetsThePrefixThatLibrariesKnow) {
-  UseJobQueues(*this);
-  settings.deadline = 100 * service::kMillisecond;
-  log.HoldBarriers();
-  RespClient client = Connect();
-  client.Send("GET a\nGET b\nGET c");
-  for (int i = 0; i < 3; ++i) EXPECT_THAT(client.Read(), StartsWith("-LOADING TRYAGAIN the"));
-  EXPECT_EQ(client.Ask("PING"), "PONG");
 }
 
 SIM_TEST(ReceiptsTest, AValueThatLooksLikeARefusalIsNotOne) {
@@ -483,7 +480,8 @@ SIM_TEST(ReceiptsTest, AGracefulStopConfirmsAllReceiptsBeforeDockerWouldKillIt) 
   const std::uint64_t began = world.clock().MonotonicNanos();
   const auto stop = world.scheduler().Spawn("stop", [this] { EXPECT_TRUE(server->Stop().ok()); });
   Pass(100);
-  EXPECT_EQ(quick.Ask("BLPOP ql 1"), "nil");
+  EXPECT_EQ(quick.Ask("BLPOP ql 1"), RespClient::kClosed) << "the list is not empty";
+  EXPECT_LT(world.clock().MonotonicNanos() - began, 3 * service::kSecond);
   EXPECT_EQ(scheduler.Ask(script), RespClient::kClosed);
   world.scheduler().Join(stop);
   EXPECT_LT(world.clock().MonotonicNanos() - began, 7 * service::kSecond);

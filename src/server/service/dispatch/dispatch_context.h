@@ -12,6 +12,7 @@
 
 #include "server_base/ids.h"
 #include "service/dispatch/reply_queue.h"
+#include "service/jobs/repeats.h"
 #include "service/pipeline.h"
 #include "service/snapshot_bodies.h"
 
@@ -64,7 +65,8 @@ struct DispatchContext {
   bool is_peer_lost = false;
   bool closes_when_answered = false;
   bool reads_tracked_keys = false;
-  bool is_cut_off = false;  // The connection closes in place of a reply (see Refusals).
+  bool is_cut_off = false;  // The connection closes after a signal (see Refusals).
+  RecentWrites recent_writes = {};
   std::unique_ptr<ReceiptNews> receipts = nullptr;  // It is null before the first receipt.
 };
 

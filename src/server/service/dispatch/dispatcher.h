@@ -54,6 +54,8 @@ class Dispatcher {
   // Notes that the connection is broken. The runs that only read are dropped, and no blocking
   // command takes data from now on. The other writes still run.
   void OnPeerLost();
+  // Notes a time in which the client had all its replies, and had begun no further request.
+  void NoteSilence(std::uint64_t nanos) { context_.recent_writes.NoteSilence(nanos); }
 
   std::size_t runs() const { return runs_.size(); }
   bool has_ordered_run() const { return !runs_.empty() && !runs_.back().is_unordered(); }

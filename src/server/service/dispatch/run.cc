@@ -200,15 +200,18 @@ void Run::Collect() {
 void Run::Answer(std::size_t end, std::string& replies) {
   const std::size_t from = std::exchange(next_, end);
   if (!is_abandoned_) pipeline_->next = end;
-  if (pipeline_->client.silent || context_.is_cut_off) return replies.clear();
-  if (replies.empty()) return;
-  if (context_.service.jobs.options.is_on() || context_.receipts != nullptr) {
-    const Refusals refusals = TreatRefusals(context_.service, *pipeline_, from, replies);
+  if (pipeline_->client.silent || context_.is_cut_off) replies.clear();
+  if (!context_.service.jobs.options.is_on() && context_.receipts == nullptr) {
+    // The option may be set before the client's pipeline has ended.
+    if (!only_reads_ && !ChangesSession(pipeline_->route)) context_.recent_writes.NoteUnsafeWrite();
+  } else {
+    const Refusals refusals =
+        TreatRefusals(context_.service, *pipeline_, from, end, context_.recent_writes, replies);
     if (refusals.closes) context_.is_cut_off = context_.session.closing = true;
     may_drop_jobs_ = may_drop_jobs_ || refusals.may_drop_jobs;
     if (may_drop_jobs_ && context_.receipts != nullptr) context_.receipts->may_drop_jobs = true;
   }
-  context_.replies.Take(replies);
+  if (!replies.empty()) context_.replies.Take(replies);
 }
 
 void Run::ReportTickets() {
