@@ -212,11 +212,11 @@ TEST_F(RedisConfTest, TheDirectiveDirHoldsRelativePathsAndAnExistingDatabase) {
   MakeDatabase(".");
   EXPECT_EQ(FromFile(text, "dir"), "=" + directory_);
   MakeDatabase("other/beachd-data");
-  EXPECT_THAT(Load({"--dir", directory_ + "/other"})->warnings,
-              testing::Contains(HasSubstr("beachd-data has one")));
+  EXPECT_THAT(Loaded({"--dir", directory_ + "/other"}, "dir"), HasSubstr("beachd-data has one"));
+  EXPECT_EQ(Loaded({"--dir", directory_ + "/other/new"}, "dir"), "=" + directory_ + "/other/new");
 }
 
-TEST_F(RedisConfTest, EachStartUsesOrNamesTheDataInItsDirectory) {
+TEST_F(RedisConfTest, NoStartCreatesADatabaseBesideTheOneInItsDirectory) {
   const std::string volume = directory_ + "/volume", own = directory_ + "/own";
   const std::string conf = Write("redis.conf", "dir '" + volume + "'"), inner = volume + "/db";
   MakeDatabase("own");
@@ -230,7 +230,14 @@ TEST_F(RedisConfTest, EachStartUsesOrNamesTheDataInItsDirectory) {
       std::filesystem::remove_all(volume);
       MakeDatabase("volume" + place);
       Write("volume/dump.rdb", "");
-      const service::Settings settings = Load(words).value();
+      const Result<service::Settings> loaded = Load(words);
+      if (!loaded.ok()) {
+        EXPECT_NE(words.empty() ? "" : words.back(), own) << place;
+        EXPECT_THAT(loaded.error().message(), HasSubstr("BEACHD_DIR=" + volume + place + ";"));
+        continue;
+      }
+      const service::Settings& settings = *loaded;
+      EXPECT_THAT(settings.dir, testing::AnyOf(volume + place, own)) << "it would be empty";
       const std::string said = testing::PrintToString(settings.warnings);
       EXPECT_EQ(said.find(volume + place + " has one") == std::string::npos,
                 settings.dir == volume + place)

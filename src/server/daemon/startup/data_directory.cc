@@ -35,16 +35,24 @@ bool MayLoadRedisFiles(const service::Settings& settings) {
   return settings.cluster == service::kClusterOff && !ShowsDatabase(settings.dir);
 }
 
-// Warns of each database that another way to name one of the folders would have chosen. Every start
-// repeats the warning, because a mistaken start leaves an empty database.
-Status WarnOfOtherDatabases(service::Settings& settings, const std::set<std::string>& folders,
-                            const std::string& name_in_image) {
+// Finds each database that another way to name one of the folders would have chosen. A new database
+// would hide it, unless the option dir has deliberately named a place elsewhere.
+Status CheckForOtherDatabases(service::Settings& settings, DirSource source,
+                              const std::set<std::string>& folders,
+                              const std::string& name_in_image) {
+  const bool is_named = source == DirSource::kOption || source == DirSource::kTomlFile;
   ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
   std::set<std::string> seen = {chosen};
   for (const std::string& folder : folders) {
     for (const std::string& name : {std::string("."), service::Settings().dir, name_in_image}) {
       ASSIGN_OR_RETURN(const std::string other, ResolvedPath(JoinPath(folder, name)));
       if (!seen.insert(other).second || !ShowsDatabase(other)) continue;
+      if (!ShowsDatabase(chosen) && (!is_named || folder == chosen)) {
+        return service::InvalidArgument(fmt::format(
+            "{0} has no database, but {1} has one: to serve it, set the option dir to {1}, as with "
+            "BEACHD_DIR={1}; to start empty, move it away, or set that option to a new folder",
+            settings.dir, other));
+      }
       settings.warnings.push_back(
           fmt::format("the server keeps its database in {0}, but {1} has one too: to serve that "
                       "one, pass --dir {1}",
@@ -121,8 +129,8 @@ Status PlaceDatabase(service::Settings& settings, DirSource source, const std::s
   return OkStatus();
 }
 
-Status WarnOfUnusedData(service::Settings& settings, const std::string& directive_dir,
-                        const std::string& image_dir) {
+Status CheckForUnusedData(service::Settings& settings, DirSource source,
+                          const std::string& directive_dir, const std::string& image_dir) {
   const std::filesystem::path in_image = (std::filesystem::path(image_dir) / "").parent_path();
   ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
   std::set<std::string> folders = {chosen};
@@ -131,8 +139,8 @@ Status WarnOfUnusedData(service::Settings& settings, const std::string& directiv
     ASSIGN_OR_RETURN(const std::string resolved, ResolvedPath(folder));
     folders.insert(resolved);
   }
-  RETURN_IF_ERROR(WarnOfOtherDatabases(settings, folders,
-                                       image_dir.empty() ? "db" : in_image.filename().string()));
+  RETURN_IF_ERROR(CheckForOtherDatabases(settings, source, folders,
+                                         image_dir.empty() ? "db" : in_image.filename().string()));
   // A volume of Redis often gets the database as a subdirectory.
   folders.insert(std::filesystem::path(chosen).parent_path());
   return WarnOfOtherRedisFiles(settings, folders);

@@ -11,17 +11,18 @@
 namespace beachdb::server {
 
 // The last source that has set Settings::dir.
-enum class DirSource : std::uint8_t { kOption, kTomlFile, kDirective };
+enum class DirSource : std::uint8_t { kDefault, kOption, kTomlFile, kDirective };
 
 // Gives `dir` and `redis_dir` their final values. `image_dir` is an image's default for `dir`, or
 // is empty. It fails if the server would miss a database that it has probably
 // used before. It changes no file.
 Status PlaceDatabase(service::Settings& settings, DirSource source, const std::string& image_dir);
 
-// Adds a warning for each nearby database or file of Redis that the user may expect the server to
-// use. `directive_dir` is Redis's directory, even if the option `dir` overrides it, or is empty.
-Status WarnOfUnusedData(service::Settings& settings, const std::string& directive_dir,
-                        const std::string& image_dir);
+// Looks for each nearby database or file of Redis that the user may expect the server to use. It
+// refuses to create a database beside such a database, and otherwise adds a warning.
+// `directive_dir` is Redis's directory, even if the option `dir` overrides it, or is empty.
+Status CheckForUnusedData(service::Settings& settings, DirSource source,
+                          const std::string& directive_dir, const std::string& image_dir);
 
 // Returns the absolute path without symbolic links and without a final slash. It need not exist. A
 // broken mount must not keep the server from starting, so links that cannot be read stay in the

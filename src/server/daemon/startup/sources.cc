@@ -75,7 +75,7 @@ class SourceReader {
     for (const Directive& flag : flags) RETURN_IF_ERROR(Apply(flag).WithContext(flag.origin));
     if (settings_.dir.empty()) return InvalidArgument("the option dir must not be empty");
     RETURN_IF_ERROR(PlaceDatabase(settings_, dir_source_, image_dir_));
-    return WarnOfUnusedData(settings_, directive_dir_, image_dir_);
+    return CheckForUnusedData(settings_, dir_source_, directive_dir_, image_dir_);
   }
 
  private:
@@ -95,6 +95,7 @@ class SourceReader {
                           .WithContext(variable + ": "));
     }
     settings_.access.is_http_port_given = false;
+    dir_source_ = DirSource::kDefault;
     if (invocation_.has_redis_name || (invocation_.starts_like_redis() && image_dir_.empty())) {
       settings_.dir = directive_dir_ = ".";
       dir_source_ = DirSource::kDirective;
@@ -161,7 +162,7 @@ class SourceReader {
   ConfReader conf_;
   const std::string image_dir_ = ValueOfVariable(VariableOf(kImagePrefix, "dir"));
   std::string directive_dir_;
-  DirSource dir_source_ = DirSource::kOption;
+  DirSource dir_source_ = DirSource::kDefault;
 };
 
 }  // namespace
