@@ -12,7 +12,7 @@ const {
 } = require("./errors.js");
 const { Level } = require("./level.js");
 const { Format, addon, copyOf, endOfPrefix } = require("./native.js");
-const { Condition, Kind } = require("./operations.js");
+const { Condition, Kind, sumOfAdd } = require("./operations.js");
 const { pace } = require("./pacing.js");
 const { Snapshot } = require("./snapshot.js");
 const { requireOpen, whenOpen } = require("./status.js");
@@ -102,7 +102,7 @@ class BeachLevel extends Level {
    * @param {KeyOptions & Options} [options]
    */
   add(key, delta = 1, options = {}) {
-    const convert = typeof delta === "bigint" ? BigInt : Number;
+    const convert = (/** @type {bigint} */ sum) => sumOfAdd(sum, delta);
     return this.#update("add", key, options, convert, (operations, encodedKey) => {
       operations.addToNumber(encodedKey, delta);
     });

@@ -274,4 +274,14 @@ class Operations {
   }
 }
 
-module.exports = { Condition, Kind, Operations, expiryInBatch, expiryOf };
+/**
+ * Returns the result of an add in the type of its delta, unless a Number would round it.
+ * @param {bigint} sum
+ * @param {unknown} delta
+ * @returns {number | bigint}
+ */
+function sumOfAdd(sum, delta) {
+  return typeof delta !== "bigint" && Number.isSafeInteger(Number(sum)) ? Number(sum) : sum;
+}
+
+module.exports = { Condition, Kind, Operations, expiryInBatch, expiryOf, sumOfAdd };

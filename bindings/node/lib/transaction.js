@@ -5,6 +5,7 @@
 const { types } = require("node:util");
 const { Attempt } = require("./attempt.js");
 const { checkInteger, checkSublevel, codedError, invalidArgument } = require("./errors.js");
+const { sumOfAdd } = require("./operations.js");
 const { Retries } = require("./retries.js");
 const { notOpenError } = require("./status.js");
 
@@ -147,8 +148,7 @@ class Transaction {
    * @param {CallOptions} [options]
    */
   async add(key, delta, options) {
-    const sum = await this.#write("add", [key, delta], options);
-    return typeof delta === "bigint" ? sum : Number(sum);
+    return sumOfAdd(await this.#write("add", [key, delta], options), delta);
   }
 
   /**

@@ -197,6 +197,17 @@ test("no transaction on a contended key starves", async (t) => {
   assert.equal(await db.get("n"), "100");
 });
 
+test("add never rounds a sum, in a transaction or outside", async (t) => {
+  const db = await openDatabase(t);
+  for (const sign of [1, -1]) {
+    await db.put("n", String(sign * (Number.MAX_SAFE_INTEGER - 1)));
+    assert.equal(await db.add("n", sign), sign * Number.MAX_SAFE_INTEGER);
+    assert.equal(await db.add("n", 2 * sign), BigInt(sign) * (2n ** 53n + 1n));
+    const sum = await db.transaction((tx) => tx.add("n", 2 * sign));
+    assert.equal(sum, BigInt(sign) * (2n ** 53n + 3n));
+  }
+});
+
 test("the retries end after maxAttempts, even if the callback awaits another transaction", async (t) => {
   const db = await openDatabase(t);
   const losing = db.transaction(

@@ -245,8 +245,9 @@ export class BeachLevel<KDefault = string, VDefault = string> extends AbstractLe
   /**
    * Atomically adds `delta`, by default 1, to the signed 64-bit integer that `key` holds as decimal
    * text. A missing key counts as 0, and the key keeps its TTL. Returns the sum in the type of
-   * `delta`, so pass a BigInt if the sum can exceed 2^53. Emits the event "add" with the key and the
-   * sum. Any other value, or an overflow, is an error that changes nothing.
+   * `delta`. A sum beyond 2^53 is never rounded, but always returned as a BigInt, so pass one if you
+   * expect that. Emits the event "add" with the key and the sum. Any other value, or an overflow, is
+   * an error that changes nothing.
    */
   add<K = KDefault>(key: K, delta?: number, options?: KeyOptions<K> & SyncOption): Promise<number>;
   add<K = KDefault>(key: K, delta: bigint, options?: KeyOptions<K> & SyncOption): Promise<bigint>;
