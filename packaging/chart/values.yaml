@@ -79,7 +79,7 @@ archive:
   keySecret: ""
 
 restore:
-  # The archive from which a new release starts. Remove `restore` when the cluster is healthy.
+  # The archive from which a new release starts. A release restores each state only once.
   url: ""
   # A time such as `2026-01-31T09:30:00Z`, or a position from `beach backup list`. The default is the
   # latest state.

@@ -84,6 +84,12 @@ set -- "$RESTORE_URL" "$unfinished"
 [ "$RESTORE_PARTS" = 1 ] || set -- "$@" --part "$part/$RESTORE_PARTS"
 if [ "$part" = 1 ]; then
   until others_are_waiting; do sleep 2; done
+  if [ -e "$RESTORE_RECORD" ]; then
+    echo "not restoring: this release has already run with the values under \"restore\", so that state lacks its" \
+      "later writes. Set them to the archive and the moment that you want now. To restore the same state" \
+      "again, remove the key ${RESTORE_RECORD##*/} from the ConfigMap ${POD_NAME%-*}-restored."
+    exit 1
+  fi
 else
   await_first_part
   set -- "$@" --cluster-id "$cluster"

@@ -26,9 +26,11 @@ fetch() { curl --silent --show-error --fail-with-body --globoff --noproxy '*' "$
 
 # Sends a request to Kubernetes, and sets `reply`. The token is read each time, because it expires.
 request() {  # METHOD PATH [BODY]
+  type=json
+  [ "$1" != PATCH ] || type=merge-patch+json
   reply=$(echo "Authorization: Bearer $(cat "$ACCOUNT_FOLDER/token")" |
     fetch --max-time 10 --cacert "$ACCOUNT_FOLDER/ca.crt" --header @- --request "$1" \
-      --header 'Content-Type: application/json' ${3+--data "$3"} "$server/$2") && return
+      --header "Content-Type: application/$type" ${3+--data "$3"} "$server/$2") && return
   printf '%s %s has failed, and will be repeated: %s\n' "$1" "$2" "$reply"
   return 1
 }
@@ -85,13 +87,20 @@ make_plan() {
       end')
 }
 
+# Records that the cluster has data, so that restore.sh does not return it to an old state later.
+record_restore() {
+  [ -z "${RESTORED_STATE-}" ] || [ -e "$READY_FILE" ] ||
+    request PATCH "api/v1/namespaces/$NAMESPACE/configmaps/$STATEFUL_SET-restored" \
+      '{"data": {"'"$RESTORED_STATE"'": "done"}}'
+}
+
 # An eviction respects the disruption budget, so a drain cannot take another pod at the same moment.
 # The budget may refuse a pod that is down already, so such a pod is deleted, unless it has changed.
 take_step() {  # KIND ARGUMENT...
   kind=$1
   shift
   case $kind in
-    finish) printf '%s\n' "$set_json" > "$READY_FILE" && echo "all pods are current" ;;
+    finish) record_restore && printf '%s\n' "$set_json" > "$READY_FILE" && echo "all pods are current" ;;
     note) echo "$*" ;;
     wait) rm -f "$READY_FILE" && echo "$*" ;;
     probe) rm -f "$READY_FILE" && probe "$@" ;;

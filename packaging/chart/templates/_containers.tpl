@@ -30,6 +30,9 @@ volumeMounts:
   {{- if .Values.archive.keySecret }}
   - {name: archive-key, mountPath: /etc/beachdb/archive-key, readOnly: true}
   {{- end }}
+  {{- if .Values.restore.url }}
+  - {name: restored, mountPath: /etc/beachdb/restored, readOnly: true}
+  {{- end }}
   {{- if include "beachdb.restoreKeySecret" . }}
   - {name: restore-key, mountPath: /etc/beachdb/restore-key, readOnly: true}
   {{- end }}

@@ -52,3 +52,8 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{- define "beachdb.valuesChecksum" -}}
 {{ list .Chart.Version .Values | toJson | sha256sum }}
 {{- end -}}
+
+{{/* Names the state that the values under "restore" select. */}}
+{{- define "beachdb.restoredState" -}}
+{{ pick .Values.restore "url" "at" "id" "timeline" | toJson | sha256sum | trunc 16 }}
+{{- end -}}

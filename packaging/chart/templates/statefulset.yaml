@@ -109,6 +109,8 @@ spec:
               value: {{ .Values.restore.timeline | default "" | quote }}
             - name: RESTORE_ID
               value: {{ int64 $restore.id | default "" | quote }}
+            - name: RESTORE_RECORD
+              value: /etc/beachdb/restored/{{ include "beachdb.restoredState" . }}
             - name: RESTORE_PARTS
               value: "{{ $parts }}"
             {{- if include "beachdb.restoreKeySecret" . }}
@@ -188,6 +190,9 @@ spec:
       volumes:
         - {name: tmp, emptyDir: {}}
         - {name: maintenance, configMap: {name: {{ $name }}-maintenance}}
+        {{- if .Values.restore.url }}
+        - {name: restored, configMap: {name: {{ $name }}-restored}}
+        {{- end }}
         # The mode 288 is 0440, which lets the group fsGroup read the files.
         - name: password
           secret:

@@ -20,6 +20,9 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [list]}
   - {apiGroups: [""], resources: [pods], verbs: [delete], resourceNames: {{ toJson $pods }}}
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: {{ toJson $pods }}}
+  {{- if .Values.restore.url }}
+  - {apiGroups: [""], resources: [configmaps], verbs: [patch], resourceNames: [{{ $name }}-restored]}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -59,6 +62,9 @@ spec:
             - {name: STATEFUL_SET, value: {{ $name }}}
             - {name: SELECTOR, value: "app.kubernetes.io/name=beachdb,app.kubernetes.io/instance={{ .Release.Name }}"}
             - {name: VALUES_CHECKSUM, value: {{ include "beachdb.valuesChecksum" . | quote }}}
+            {{- if .Values.restore.url }}
+            - {name: RESTORED_STATE, value: {{ include "beachdb.restoredState" . | quote }}}
+            {{- end }}
             - {name: ACCOUNT_FOLDER, value: /var/run/secrets/kubernetes.io/serviceaccount}
             - {name: READY_FILE, value: /tmp/current}
             - {name: PAUSE_SECONDS, value: "5"}

@@ -2,6 +2,7 @@
 
 import contextlib
 import shutil
+import subprocess
 import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
@@ -11,6 +12,7 @@ from chart_checks import EVERY_VALUE, check_chart
 from control_plane import APPS, CORE, PROGRAMS, ControlPlane
 from helm import CHART, HELM, NAMESPACE, Helm
 from kubelet import Kubelet, State
+from release import expand
 from steps import ROOT, Failure, check
 
 RELEASED_CHART = ROOT / "tests/packages/released/chart/beachdb-0.5.0.tgz"
@@ -142,6 +144,32 @@ def begin_and_end_a_maintenance(operator: Operator) -> None:
     check("it is no longer listed", listed(), [])
 
 
+def restore_each_state_only_once(operator: Operator) -> None:
+    def restores() -> bool:
+        """Runs the first pod's script on an empty volume, with a `beach` that only creates the directory."""
+        containers = operator.plane.request("GET", STATEFUL_SET)["spec"]["template"]["spec"]["initContainers"]
+        (container,) = (each for each in containers if each["name"] == "restore")
+        env = {entry["name"]: entry.get("value", "") for entry in container["env"]}
+        with tempfile.TemporaryDirectory() as folder:
+            for key in operator.plane.request("GET", f"{CORE}/configmaps/shop-beachdb-restored").get("data", {}):
+                Path(folder, key).touch()
+            env |= {"POD_NAME": "shop-beachdb-0", "REPLICAS": "1", "BEACHD_DIR": f"{folder}/db"}
+            env |= {"RESTORE_RECORD": f"{folder}/{Path(env['RESTORE_RECORD']).name}"}
+            script = 'beach() { mkdir "$4"; }\n' + expand(container["command"][2], env)
+            ran = subprocess.run(["sh", "-c", script], env=env, capture_output=True, text=True, check=False)
+        check("the script restores, or names the record", ran.returncode == 0 or "shop-beachdb-restored" in ran.stdout)
+        return ran.returncode == 0
+
+    operator.upgrade("--set=restore.url=s3://bucket/old,restore.at=2026-01-31T09:30:00Z")
+    check("a new state is restored", restores())
+    operator.expect_completion(2, 1, 0)
+    check("it is not restored again", not restores())
+    operator.upgrade()
+    check("an upgrade keeps the record", not restores())
+    operator.upgrade("--set=restore.at=")
+    check("another state is restored", restores())
+
+
 SCENARIOS = (
     upgrade_the_released_chart_while_a_pod_is_down,
     wait_for_the_upgrade_of_a_healthy_cluster,
@@ -149,6 +177,7 @@ SCENARIOS = (
     correct_bad_values,
     restart_within_the_disruption_budget,
     begin_and_end_a_maintenance,
+    restore_each_state_only_once,
 )
 
 
