@@ -24,7 +24,7 @@ SHARDED_TEST(TurningOnTest, AnUnshardedClusterWritesNoShardedFormat) {
         *machine(i).disk().List("/db"),
         testing::Each(testing::Not(testing::AnyOf(HasSubstr("SHARDS"), HasSubstr("shards")))));
     EXPECT_THAT(machine(i).disk().Contents("/db/NODE"),
-                testing::AllOf(StartsWith("beachdb-node 3 "), testing::Not(HasSubstr("shard"))));
+                testing::AllOf(StartsWith("beachdb-node 4 "), testing::Not(HasSubstr("shard"))));
   }
   EXPECT_EQ(history().splits(), 0u);
   EXPECT_FALSE(history().LatestMembers(kRootShard)->sharding.has_value());
