@@ -19,6 +19,7 @@
 #include "commands/destination.h"
 #include "commands/strings/string_reader.h"
 #include "commands/table.h"
+#include "server_base/recovery_note.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "types/string/chunk_editor.h"
@@ -205,18 +206,24 @@ Status ReplaceKey(Call& call) {
     if (!is_next) return call.ReplyInteger(-1);
   }
   ASSIGN_OR_RETURN(const bool may_replace, MayReplace(call));
-  if (!may_replace) return call.ReplyInteger(0);
+  if (!may_replace) {
+    // A recovery announces itself in the archive before it writes anything.
+    if (call.Is(2, "announce")) RETURN_IF_ERROR(call.Delete(RecoveryNoteKey(key)));
+    return call.ReplyInteger(0);
+  }
 
   call.reply.Integer(1);
   const bool deletes = !last || call.HasExpired(expires_at_ms);
   ASSIGN_OR_RETURN(const Found old, call.Inspect(1));
   RETURN_IF_ERROR(ClearDestination(call, key, old, last ? last->type() : types::Type::kString,
                                    deletes ? 0 : 1));
-  if (deletes) return OkStatus();
-  RETURN_IF_ERROR(last->is_whole_string()
-                      ? call.Put(key, {call.args.back(), expires_at_ms})
-                      : last->StoreAs(key, expires_at_ms, types::TtlHold::kRelease));
-  return call.Notify(kGenericEvent, "restore", key);
+  if (!deletes) {
+    RETURN_IF_ERROR(last->is_whole_string()
+                        ? call.Put(key, {call.args.back(), expires_at_ms})
+                        : last->StoreAs(key, expires_at_ms, types::TtlHold::kRelease));
+    RETURN_IF_ERROR(call.Notify(kGenericEvent, "restore", key));
+  }
+  return call.Delete(RecoveryNoteKey(key));
 }
 
 // ---- the state of the archive -------------------------------------------------------------------
