@@ -8,6 +8,7 @@
 #include "archive/restore/shard_tree.h"
 #include "base/try.h"
 #include "format/file_names.h"
+#include "history/catalog_replay.h"
 #include "history/change_counter.h"
 #include "history/key_replay.h"
 
@@ -21,8 +22,15 @@ struct ChangedPositions {
 };
 using ChangedLogs = std::map<cluster::ShardNumber, ChangedPositions>;
 
-// Returns the interval from just before the first change of each shard to its last one.
-Interval BoundsOf(const ChangedLogs& changed, const IntervalPlan& plan) {
+void NoteChange(const Commit& commit, ChangedLogs& logs) {
+  ChangedPositions& positions = logs[commit.shard];
+  positions = {positions.first != 0 ? positions.first : commit.position, commit.position};
+}
+
+// Returns the interval from just before the first change of each shard to its last one. In a shard
+// without changes, it covers the flushes, which may have deleted indexes and receipts.
+Interval BoundsOf(const ChangedLogs& changed, const ChangedLogs& flushed,
+                  const IntervalPlan& plan) {
   archive::ArchivePosition from{plan.to->timeline};
   archive::ArchivePosition to = from;
   const auto has_changed = [&](cluster::ShardNumber log) { return changed.contains(log); };
@@ -33,7 +41,14 @@ Interval BoundsOf(const ChangedLogs& changed, const IntervalPlan& plan) {
   for (const Family& family : plan.families) {
     for (const FinalShard& shard : family.shards) {
       const auto first = std::ranges::find_if(shard.logs, has_changed);
-      if (first == shard.logs.end()) continue;
+      if (first == shard.logs.end()) {
+        // The empty interval at a base needs no segment.
+        const cluster::ShardNumber own = shard.logs.back();
+        const std::uint64_t base = family.logs.at(own).to->base.position;
+        from.shards[own] = flushed.contains(own) ? flushed.at(own).first - 1 : base;
+        to.shards[own] = flushed.contains(own) ? flushed.at(own).last : base;
+        continue;
+      }
       from.shards[*first] = changed.at(*first).first - 1;
       // A position cannot list both a shard and its descendant, so a child without changes stands
       // for its half of the parent.
@@ -79,22 +94,27 @@ Result<ChangeSummary> CountChanges(Reading& reading, const ChangeQuery& query,
     ++reading.progress.keys;
     if (effect > Effect::kDeleted || effect != query.only.value_or(effect)) return OkStatus();
     counter.Add(commit, key, effect);
-    ChangedPositions& positions = changed[commit.shard];
-    positions = {positions.first != 0 ? positions.first : commit.position, commit.position};
+    NoteChange(commit, changed);
+    return OkStatus();
+  };
+  ChangedLogs flushed;
+  const auto note_flush = [&](const Commit& commit, std::string_view batch) {
+    if (commit.is_in_interval && FlushesCatalog(batch)) NoteChange(commit, flushed);
     return OkStatus();
   };
   for (const Family& family : plan.families) {
     RETURN_IF_ERROR(WithScratchDirectory(reading.source(), folder, [&]() -> Status {
       ASSIGN_OR_RETURN(const RemoteBase base, RemoteBase::Open(reading, family, matcher));
       KeyReplay replay(reading, family, base, matcher, folder, types::ScanValues::kSkip);
-      RETURN_IF_ERROR(replay.Run(count));
+      RETURN_IF_ERROR(replay.Run(count, note_flush));
+      if (replay.has_writes_at_start()) reading.Warn(kWritesAtStart);
       return OkStatus();
     }));
     reading.progress.shards_done += family.shards.size();
   }
   ChangeSummary summary = counter.Summary();
   summary.coverage = reading.coverage();
-  if (!changed.empty()) summary.bounds = BoundsOf(changed, plan);
+  if (!changed.empty()) summary.bounds = BoundsOf(changed, flushed, plan);
   return summary;
 }
 

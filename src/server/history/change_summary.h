@@ -64,7 +64,7 @@ struct ChangeSummary {
   std::optional<std::uint64_t> rows_continue_ms;
   std::optional<std::uint64_t> changes_continue_ms;
   // The narrowest interval that has all counted changes, if there are any. Its ends are positions,
-  // which list only the shards with such a change.
+  // which list the shards that can hold a matching key.
   std::optional<Interval> bounds;
 };
 

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "history/body_replay.h"
+#include "history/catalog_replay.h"
 #include "history/key_replay.h"
 #include "types/snapshot_records.h"
 #include "types/transfer/contents.h"
@@ -48,6 +49,8 @@ struct ShardComparison {
       RETURN_IF_ERROR(after.status);
       KeyDifference pair{service::DatabaseOf(key), service::ClientKey(key),
                          StateOf(before, *ends.from), StateOf(after, ends.to)};
+      if (const auto found = receipts.find(key); found != receipts.end())
+        pair.receipts = found->second;
       return visit(pair);
     });
   }
@@ -78,7 +81,7 @@ struct ShardComparison {
       pair.after.records = &after;
       ++reading.progress.keys;
       ASSIGN_OR_RETURN(const bool is_same, IsSameState(pair.before, pair.after));
-      return is_same ? OkStatus() : visit(pair);
+      return is_same && pair.receipts.empty() ? OkStatus() : visit(pair);
     });
   }
 
@@ -87,16 +90,21 @@ struct ShardComparison {
   const IntervalEnds& ends;
   const KeyReplay& keys;
   const Db& written;
+  const ReceiptsByQueue& receipts;
 };
 
 Status CompareFamily(Reading& reading, const Family& family, const KeyMatcher& matcher,
-                     const std::string& directory, const DifferenceVisitor& visit) {
+                     const std::string& directory, const DifferenceVisitor& visit,
+                     const CatalogVisitor& visit_catalog) {
   const Source& source = reading.source();
   ASSIGN_OR_RETURN(const RemoteBase base, RemoteBase::Open(reading, family, matcher));
-  ASSIGN_OR_RETURN(std::unique_ptr<File> spool,
-                   source.environment->file_system().Open(JoinPath(directory, "body-writes"),
-                                                          OpenMode::kCreate));
-  BodyReplay bodies(reading, base, std::move(spool));
+  const auto new_spool = [&](std::string_view name) {
+    return source.environment->file_system().Open(JoinPath(directory, name), OpenMode::kCreate);
+  };
+  ASSIGN_OR_RETURN(std::unique_ptr<File> body_spool, new_spool("body-writes"));
+  ASSIGN_OR_RETURN(std::unique_ptr<File> catalog_spool, new_spool("catalog-writes"));
+  BodyReplay bodies(reading, base, std::move(body_spool));
+  CatalogReplay catalog(reading, family, base, std::move(catalog_spool));
   KeyReplay keys(reading, family, base, matcher, directory, types::ScanValues::kRead);
   ASSIGN_OR_RETURN(Db written, OpenScratchDb(source, directory, "affected"));
   BatchingWriter writer(written);
@@ -104,15 +112,26 @@ Status CompareFamily(Reading& reading, const Family& family, const KeyMatcher& m
   const auto note = [&](const Commit& /*commit*/, std::string_view key, Effect effect) {
     return effect == Effect::kExpired ? OkStatus() : writer.Put({key, ""});
   };
-  ASSIGN_OR_RETURN(const EndsByShard ends,
-                   keys.Run(note, std::bind_front(&BodyReplay::SpoolBatch, &bodies)));
-  RETURN_IF_ERROR(writer.Flush());
+  const auto spool = [&](const Commit& commit, std::string_view batch) -> Status {
+    RETURN_IF_ERROR(bodies.SpoolBatch(commit, batch));
+    return catalog.SpoolBatch(commit, batch);
+  };
+  ASSIGN_OR_RETURN(const EndsByShard ends, keys.Run(note, spool));
+  if (keys.has_writes_at_start()) RETURN_IF_ERROR(reading.NoteIncomplete(kWritesAtStart));
 
   const std::string folder = JoinPath(directory, "shard");
   for (const FinalShard& shard : family.shards) {
-    const ShardComparison comparison{reading, shard, ends.at(shard.logs.back()), keys, written};
-    RETURN_IF_ERROR(WithScratchDirectory(source, folder,
-                                         [&] { return comparison.Run(bodies, folder, visit); }));
+    RETURN_IF_ERROR(WithScratchDirectory(source, folder, [&]() -> Status {
+      ASSIGN_OR_RETURN(const auto receipts, catalog.Compare(shard, folder, visit_catalog));
+      // The flush has deleted these queues too, so the replay has their states.
+      for (const auto& entry : receipts) {
+        if (matcher.Matches(entry.first, shard.owner))
+          RETURN_IF_ERROR(writer.Put({entry.first, ""}));
+      }
+      RETURN_IF_ERROR(writer.Flush());
+      return ShardComparison{reading, shard, ends.at(shard.logs.back()), keys, written, receipts}
+          .Run(bodies, folder, visit);
+    }));
     ++reading.progress.shards_done;
     RETURN_IF_ERROR(reading.Report());
   }
@@ -123,7 +142,8 @@ Status CompareFamily(Reading& reading, const Family& family, const KeyMatcher& m
 
 Result<Coverage> VisitDifferences(const Source& source, const Interval& interval,
                                   const KeyFilter& filter, const std::string& scratch_directory,
-                                  const DifferenceVisitor& visit) {
+                                  const DifferenceVisitor& visit,
+                                  const CatalogVisitor& visit_catalog) {
   Reading reading(source);
   const KeyMatcher matcher(filter);
   const std::string folder = JoinPath(scratch_directory, "family");
@@ -131,8 +151,9 @@ Result<Coverage> VisitDifferences(const Source& source, const Interval& interval
     RETURN_IF_ERROR(reading.Start());
     ASSIGN_OR_RETURN(const IntervalPlan plan, PlanInterval(reading, interval, matcher));
     for (const Family& family : plan.families) {
-      RETURN_IF_ERROR(WithScratchDirectory(
-          source, folder, [&] { return CompareFamily(reading, family, matcher, folder, visit); }));
+      RETURN_IF_ERROR(WithScratchDirectory(source, folder, [&] {
+        return CompareFamily(reading, family, matcher, folder, visit, visit_catalog);
+      }));
     }
     return OkStatus();
   }));

@@ -1,5 +1,6 @@
 #include "history/effect.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 
@@ -11,13 +12,6 @@
 #include "types/stream/stream.h"
 
 namespace beachdb::history {
-namespace {
-
-bool HasPassed(std::uint64_t expires_at_ms, std::uint64_t now_ms) {
-  return expires_at_ms != 0 && expires_at_ms <= now_ms;
-}
-
-}  // namespace
 
 std::string_view NameOf(Effect effect) {
   constexpr std::array kNames = {"created", "changed", "deleted", "expired", "swept"};
@@ -36,11 +30,15 @@ KeyRecord RecordOf(const KeyLookup& lookup) {
   return types::Record{lookup.key, lookup.value->view(), lookup.expires_at_ms, lookup.marked()};
 }
 
-bool IsLive(const KeyRecord& record, std::uint64_t now_ms) {
-  if (!record || HasPassed(record->expires_at_ms, now_ms)) return false;
-  return !record->is_metadata ||
-         !HasPassed(types::ExpiryOfHash(record->value).all_fields_ms, now_ms);
+std::uint64_t EndOfLife(const KeyRecord& record) {
+  if (!record) return 0;
+  const auto or_never = [](std::uint64_t ms) { return ms == 0 ? UINT64_MAX : ms; };
+  const std::uint64_t fields_ms =
+      record->is_metadata ? types::ExpiryOfHash(record->value).all_fields_ms : 0;
+  return std::min(or_never(record->expires_at_ms), or_never(fields_ms));
 }
+
+bool IsLive(const KeyRecord& record, std::uint64_t now_ms) { return EndOfLife(record) > now_ms; }
 
 EffectJudge::EffectJudge(std::string_view batch, std::uint64_t expiry_now_ms)
     : now_ms_(expiry_now_ms) {
@@ -64,6 +62,13 @@ Result<std::optional<Effect>> EffectJudge::Judge(const KeyRecord& before,
   if (!after) return std::optional(Effect::kDeleted);
   ASSIGN_OR_RETURN(const bool is_sweep, IsSweep(*before, *after));
   return std::optional(is_sweep ? Effect::kSwept : Effect::kChanged);
+}
+
+bool EffectJudge::MayBeUpkeep(const types::Record& record) const {
+  if (!record.is_metadata) return false;
+  const Result<types::Metadata> metadata = types::DecodeMetadata(record.value);
+  return metadata.ok() &&
+         (metadata->type == types::Type::kStream || due_cleanups_.contains(metadata->id));
 }
 
 // A batch does not name its commands. A step of the sweeper takes a due request, and may renew it.

@@ -29,6 +29,9 @@ using KeyRecord = std::optional<types::Record>;
 KeyRecord RecordOf(const BatchOp& op);
 // Returns the record that a lookup has found. It points into the lookup.
 KeyRecord RecordOf(const KeyLookup& lookup);
+// Returns the time of the expiry clock at which the key disappears. It is 0 without a record, and
+// UINT64_MAX without a TTL.
+std::uint64_t EndOfLife(const KeyRecord& record);
 // Returns whether clients see the record at this time of the expiry clock.
 bool IsLive(const KeyRecord& record, std::uint64_t now_ms);
 
@@ -39,6 +42,8 @@ class EffectJudge {
 
   // Returns nullopt if the key has existed neither before nor after the batch.
   Result<std::optional<Effect>> Judge(const KeyRecord& before, const KeyRecord& after) const;
+  // Returns whether the sweeper or an idle consumer of a stream may have written the record.
+  bool MayBeUpkeep(const types::Record& record) const;
 
  private:
   Result<bool> IsSweep(const types::Record& before, const types::Record& after) const;

@@ -97,11 +97,10 @@ class SpanReader {
         (family_.to_ms ? *family_.to_ms > begin_ms : to->until_position.has_value())) {
       return GapInInterval(begin_ms);
     }
-    if (!family_.to_ms) {
-      reading_.Warn(fmt::format("the writes after {} are unknown, because the archive has a gap",
-                                archive::TimeText(begin_ms)));
-    }
-    return OkStatus();
+    if (family_.to_ms) return OkStatus();
+    return reading_.NoteIncomplete(
+        fmt::format("the writes after {} are unknown, because the archive has a gap",
+                    archive::TimeText(begin_ms)));
   }
 
   Error Damaged(std::string_view message) const {

@@ -92,19 +92,17 @@ Result<IntervalPlan> PlanEnds(Reading& reading, const Interval& interval) {
                       {}};
 }
 
-// Warns if a position omits a shard that can hold a matching key.
-void WarnOfOmittedShards(Reading& reading, const archive::TimelinePlan& plan,
-                         const KeyMatcher& matcher, ShardNumber shard) {
-  if (!plan.layout || plan.shards.contains(shard)) return;
+// Returns whether a position omits a part of the shard that can hold a matching key.
+bool OmitsMatches(const archive::TimelinePlan& plan, const KeyMatcher& matcher,
+                  ShardNumber shard = cluster::kRootShard) {
+  if (!plan.layout || plan.shards.contains(shard)) return false;
   if (FindOverlap(plan, shard) != nullptr) {
-    WarnOfOmittedShards(reading, plan, matcher, cluster::LowerChildOf(shard));
-    WarnOfOmittedShards(reading, plan, matcher, cluster::UpperChildOf(shard));
-    return;
+    return OmitsMatches(plan, matcher, cluster::LowerChildOf(shard)) ||
+           OmitsMatches(plan, matcher, cluster::UpperChildOf(shard));
   }
   Ownership omitted(*plan.layout);
   omitted.Add(shard);
-  if (matcher.MayMatch(omitted))
-    reading.Warn("a position lists only some shards, so the keys of the others are left out");
+  return matcher.MayMatch(omitted);
 }
 
 }  // namespace
@@ -148,8 +146,11 @@ Result<IntervalPlan> PlanInterval(Reading& reading, const Interval& interval,
                  "no shard that --from and --to both list can hold such a key: check the key, or "
                  "give times instead of positions");
   }
-  WarnOfOmittedShards(reading, *plan.from, matcher, cluster::kRootShard);
-  WarnOfOmittedShards(reading, *plan.to, matcher, cluster::kRootShard);
+  if (OmitsMatches(*plan.from, matcher) || OmitsMatches(*plan.to, matcher)) {
+    RETURN_IF_ERROR(reading.NoteIncomplete(
+        "a position lists only some shards, so the keys of the others are left out: give times, "
+        "or the positions that beach backup changes prints"));
+  }
   for (auto& entry : by_base) plan.families.push_back(std::move(entry.second));
   reading.progress.shards = shards;
   return plan;

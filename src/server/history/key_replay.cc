@@ -73,11 +73,7 @@ Status KeyReplay::SpoolBatch(const Commit& commit, std::string_view batch) {
     RETURN_IF_ERROR(AppendBatchOp(kept, op));
   }
   if (!concerns_keys) return OkStatus();
-  if (!commit.is_in_interval && commit.at.time_ms == family_.from_ms) {
-    reading_.Warn(
-        "selected keys were written exactly at the time --from, and those writes count as earlier: "
-        "if they belong to the accident, use the position before them, or an earlier time");
-  }
+  has_writes_at_start_ |= !commit.is_in_interval && commit.at.time_ms == family_.from_ms;
   interval_has_writes_ |= commit.is_in_interval;
   return spool_->Append(commit, kept, spooled_[commit.shard].ExtentOf(commit));
 }

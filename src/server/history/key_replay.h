@@ -30,6 +30,10 @@ struct SpooledLog {
   Spool::Extent during;
 };
 
+inline constexpr const char* kWritesAtStart =
+    "selected keys were written exactly at the time --from, and those writes count as earlier: if "
+    "they belong to the accident, use the position before them, or an earlier time";
+
 class KeyReplay {
  public:
   using EffectVisitor = std::function<Status(const Commit&, std::string_view stored_key, Effect)>;
@@ -51,6 +55,9 @@ class KeyReplay {
   // start. REQUIRES: Run has visited an effect, and has succeeded.
   const Db& db() const { return *state_; }
   const Snapshot& start() const { return *start_; }
+  // Returns whether the interval starts at a time, and matching keys were written in that
+  // millisecond. Those writes precede the interval.
+  bool has_writes_at_start() const { return has_writes_at_start_; }
 
  private:
   using RecordVisitor = std::function<Status(const types::Record&)>;
@@ -74,6 +81,7 @@ class KeyReplay {
 
   std::optional<Spool> spool_;
   std::map<cluster::ShardNumber, SpooledLog> spooled_;
+  bool has_writes_at_start_ = false;
   bool interval_has_writes_ = false;
   bool interval_deletes_ranges_ = false;
   std::optional<Db> state_;

@@ -43,6 +43,9 @@ struct Source {
   std::uint64_t read_ahead_bytes = archive::RequestWindow::kBytesMax;  // of segments
   // The result of SurveyArchive. If it is empty, the query makes its own survey.
   std::span<const archive::LogSurvey> logs = {};
+  // Says what happens if the answer may lack writes, as behind a gap or in a shard that a position
+  // omits. The query then either adds a warning to its Coverage, or returns kInvalidArgument.
+  bool allows_incomplete = true;
 };
 
 // The writes after `from`, up to and including `to`. Each moment means the state that a restore to

@@ -73,7 +73,7 @@ Result<archive::TimelinePlan> Reading::Plan(const std::optional<archive::Moment>
                  "that runs with the option archive, or restore a backup");
   }
   coverage_.timeline = plan.timeline;
-  for (const std::string& warning : plan.warnings) Warn(warning);
+  for (const std::string& warning : plan.warnings) RETURN_IF_ERROR(NoteIncomplete(warning));
   return plan;
 }
 
@@ -89,6 +89,13 @@ Status Reading::Step() {
 
 void Reading::Warn(const std::string& warning) {
   if (std::ranges::count(coverage_.warnings, warning) == 0) coverage_.warnings.push_back(warning);
+}
+
+Status Reading::NoteIncomplete(const std::string& cause) {
+  if (!source_.allows_incomplete)
+    return Error(Code::kInvalidArgument, cause + "; to go on anyway, add --allow-incomplete");
+  Warn(cause);
+  return OkStatus();
 }
 
 void Reading::Cover(std::uint64_t from_ms, std::uint64_t to_ms) {

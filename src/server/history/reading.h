@@ -40,6 +40,8 @@ class Reading {
   // Counts a small step of work, and calls Report after every few hundred.
   Status Step();
   void Warn(const std::string& warning);
+  // Warns that the answer may lack writes, or returns an error if the source does not allow that.
+  Status NoteIncomplete(const std::string& cause);
   // Extends the span of time that the query has covered.
   void Cover(std::uint64_t from_ms, std::uint64_t to_ms);
   Coverage coverage() const;
