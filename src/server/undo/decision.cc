@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "base/try.h"
 #include "types/hash/hash.h"
@@ -58,6 +59,20 @@ Result<bool> MatchesWithEarlierDelay(const Contents& before, const types::Digest
   return Matches(types::UnexpiredAt(Postponed(before, delay_ms), now_ms), live);
 }
 
+// Returns how the live key differs from its contents at the end of the accident.
+Result<std::string> DescribeConflict(Contents after, const types::Digest& live,
+                                     std::uint64_t now_ms) {
+  if (live.is_absent()) return std::string("it was deleted later");
+  after.expires_at_ms = 0;
+  ASSIGN_OR_RETURN(const types::Digest old, types::DigestOf(types::UnexpiredAt(after, now_ms)));
+  // A digest has the form TYPE:EXPIRY:SUM.
+  const auto without_expiry = [](const std::string& text) {
+    return text.substr(0, text.find(':')) + text.substr(text.rfind(':') + 1);
+  };
+  const bool has_same_value = without_expiry(old.text) == without_expiry(live.text);
+  return std::string(has_same_value ? "its TTL was changed later" : "it has another value");
+}
+
 }  // namespace
 
 Result<Decision> Decide(const KeyChange& change, TtlChoice ttl, const types::Digest& live,
@@ -84,7 +99,8 @@ Result<Decision> Decide(const KeyChange& change, TtlChoice ttl, const types::Dig
     ASSIGN_OR_RETURN(is_recovered, MatchesWithEarlierDelay(before, live, now_ms, delay_ms));
   }
   if (is_recovered) return Decision{{without_write}};
-  return Decision{{kConflict, live.is_absent() ? "it was deleted later" : "it has another value"}};
+  ASSIGN_OR_RETURN(std::string detail, DescribeConflict(change.after, live, now_ms));
+  return Decision{{kConflict, std::move(detail)}};
 }
 
 }  // namespace beachdb::undo

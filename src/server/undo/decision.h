@@ -4,9 +4,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "beachdb/result.h"
+#include "history/write_trace.h"
 #include "types/transfer/contents.h"
 
 namespace beachdb::undo {
@@ -24,6 +26,8 @@ struct KeyChange {
   types::Contents before = {};
   types::Contents after = {};
   std::uint64_t before_ms = 0;  // the moment of `before`, by the clock of the expiry times
+  history::TracedRecord after_record = {};
+  std::size_t receipts = 0;  // the number of receipts whose jobs are a part of `before`
 };
 
 enum class KeyOutcome : std::uint8_t {
@@ -43,6 +47,8 @@ struct KeyResult {
 
   KeyOutcome outcome = KeyOutcome::kFailed;
   std::string detail = {};
+  std::optional<KeyOutcome> retracted = {};  // the outcome that was first reported for the key
+  bool is_deferred = false;                  // A later pass decides about the key.
 };
 
 struct Decision {

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "base/try.h"
-#include "undo/live_key.h"
 #include "undo/value_writer.h"
 
 namespace beachdb::undo {
@@ -40,8 +39,10 @@ Status KeyRecovery::Add(KeyChange change) {
   constexpr std::size_t kBatchBytesMax = 4u << 20;
   Job job{std::move(change)};
   std::size_t bytes = job.change.key.size();
-  if (!CopyIfSmall(job.change.before, bytes) || !CopyIfSmall(job.change.after, bytes))
+  if (!CopyIfSmall(job.change.before, bytes) || !CopyIfSmall(job.change.after, bytes)) {
+    if (options_.prepare) RETURN_IF_ERROR(options_.prepare(job.change));
     return RecoverAlone(job);
+  }
   if (!batch_.empty() && batch_.front().change.database != job.change.database)
     RETURN_IF_ERROR(Flush());
   batch_.push_back(std::move(job));
@@ -51,6 +52,7 @@ Status KeyRecovery::Add(KeyChange change) {
 
 Status KeyRecovery::Flush() {
   if (batch_.empty()) return OkStatus();
+  if (options_.prepare) RETURN_IF_ERROR(options_.prepare(batch_.front().change));
   RETURN_IF_ERROR(server_.Retry([this] { return TryBatch(); }));
   for (Job& job : batch_) {
     if (job.state == Job::State::kAlone) RETURN_IF_ERROR(RecoverAlone(job));
@@ -109,8 +111,7 @@ Result<Request> KeyRecovery::PlanBatchedWrite(Job& job, const Answer& digest) {
     job.state = Job::State::kAlone;
     return Request();
   }
-  ASSIGN_OR_RETURN(const Decision decision,
-                   Decide(job.change, options_.ttl, live.digest, live.now_ms));
+  ASSIGN_OR_RETURN(const Decision decision, DecideAndReview(job, live));
   if (FinishWithoutWrite(job, decision)) return Request();
   job.sent = decision.result;
   return ReplaceRequest(job.change.key, live.digest.text, decision.value);
@@ -135,8 +136,7 @@ Status KeyRecovery::TryAlone(Job& job) {
   const std::string& key = job.change.key;
   if (!options_.is_dry_run) RETURN_IF_ERROR(server_.Ask(database, {{"UNWATCH"}, {"WATCH", key}}));
   ASSIGN_OR_RETURN(const LiveKey live, ReadLiveKey(server_, database, key));
-  ASSIGN_OR_RETURN(const Decision decision,
-                   Decide(job.change, options_.ttl, live.digest, live.now_ms));
+  ASSIGN_OR_RETURN(const Decision decision, DecideAndReview(job, live));
   if (FinishWithoutWrite(job, decision)) return OkStatus();
   if (job.replace.empty()) {
     ASSIGN_OR_RETURN(job.replace, StageValue(server_, {database, key, random_.Next() >> 1},
@@ -150,6 +150,14 @@ Status KeyRecovery::TryAlone(Job& job) {
   if (exec.items[0].integer != 1) return LostStage();
   Finish(job, decision.result);
   return OkStatus();
+}
+
+Result<Decision> KeyRecovery::DecideAndReview(const Job& job, const LiveKey& live) const {
+  ASSIGN_OR_RETURN(Decision decision, Decide(job.change, options_.ttl, live.digest, live.now_ms));
+  if (options_.review && !job.sent) {
+    ASSIGN_OR_RETURN(decision.result, options_.review(job.change, decision));
+  }
+  return decision;
 }
 
 bool KeyRecovery::FinishWithoutWrite(Job& job, const Decision& decision) const {

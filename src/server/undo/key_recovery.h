@@ -18,6 +18,7 @@
 
 #include "base/random.h"
 #include "undo/decision.h"
+#include "undo/live_key.h"
 #include "undo/live_server.h"
 
 namespace beachdb::undo {
@@ -29,6 +30,11 @@ struct RecoveryOptions {
   // Receives each key once, in no particular order.
   std::function<void(const KeyChange&, const KeyResult&)> report;
   std::function<void(std::uint64_t bytes)> on_staged = [](std::uint64_t /*bytes*/) {};
+  // The next two functions are optional. The first runs before the live state of each batch or
+  // single key is read. The second sees each decision until the key is first written, and returns
+  // its result, or one without a write.
+  std::function<Status(const KeyChange& first)> prepare = {};
+  std::function<Result<KeyResult>(const KeyChange&, const Decision&)> review = {};
 };
 
 class KeyRecovery {
@@ -57,6 +63,7 @@ class KeyRecovery {
   Status RecoverAlone(Job& job);
   // Returns kConflict if the key has changed during the attempt.
   Status TryAlone(Job& job);
+  Result<Decision> DecideAndReview(const Job& job, const LiveKey& live) const;
   // Finishes the job unless the decision needs a write. Returns whether it has done so.
   bool FinishWithoutWrite(Job& job, const Decision& decision) const;
   void Finish(Job& job, const KeyResult& result) const;

@@ -40,11 +40,11 @@ Result<Answer> LiveServer::Ask(int database, const std::vector<Request>& request
   return std::move(answers.back());
 }
 
-Status LiveServer::Retry(const std::function<Status()>& attempt) const {
+Status LiveServer::Retry(const std::function<Status()>& attempt, std::uint64_t seconds) const {
   // One attempt at a large key can take longer than the whole time limit.
   constexpr int kRetriesMin = 3;
   Status status = attempt();
-  const std::uint64_t until = clock_.MonotonicNanos() + 60 * service::kSecond;
+  const std::uint64_t until = clock_.MonotonicNanos() + seconds * service::kSecond;
   for (int retries = 0; !status.ok() && IsTemporary(status.error()); ++retries) {
     if (retries >= kRetriesMin && clock_.MonotonicNanos() >= until) break;
     clock_.SleepNanos((10 * service::kMillisecond) << std::min(retries, 6));

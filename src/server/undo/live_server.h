@@ -35,9 +35,9 @@ class LiveServer {
   std::vector<Answer> Send(int database, std::span<const Request> requests);
   // Works like Send, but returns the first error, or else the last answer.
   Result<Answer> Ask(int database, const std::vector<Request>& requests);
-  // Repeats `attempt` while its error is temporary, for about a minute, and returns its last
+  // Repeats `attempt` while its error is temporary, for about `seconds`, and returns its last
   // status.
-  Status Retry(const std::function<Status()>& attempt) const;
+  Status Retry(const std::function<Status()>& attempt, std::uint64_t seconds = 60) const;
 
  private:
   const Connector connect_;

@@ -26,6 +26,7 @@ struct ChangesArguments {
   std::vector<std::string> patterns;
   std::uint64_t limit = 200;
   bool lists = false;
+  bool allows_incomplete = false;
 };
 
 history::ChangeQuery ChangeQueryOf(const ChangesArguments& arguments) {
@@ -165,13 +166,16 @@ class ChangesReport {
 };
 
 Outcome ShowChanges(const Common& common, const BackupArguments& backup,
-                    const history::ChangeQuery& query, Console& console) {
+                    const ChangesArguments& arguments, Console& console) {
+  const history::ChangeQuery query = ChangeQueryOf(arguments);
   ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(backup, backup.timeline));
   const auto read = [&]() -> Result<history::ChangeSummary> {
     const Interruption interruption;
     ASSIGN_OR_RETURN(const std::string scratch, MakeScratchDirectory(backup.temp_directory));
     Progress progress(console, "reading", Progress::kBytes);
-    return history::SummarizeChanges(SourceOf(opened, backup, progress), query, scratch);
+    history::Source source = SourceOf(opened, backup, progress);
+    source.allows_incomplete = arguments.allows_incomplete;
+    return history::SummarizeChanges(source, query, scratch);
   };
   ASSIGN_OR_RETURN(const history::ChangeSummary summary, read());
   const JsonObject coverage = ReportCoverage(summary.coverage);
@@ -219,6 +223,7 @@ void AddBackupChanges(CLI::App& parent, CommandLine& line) {
   command.add_flag("--list", arguments->lists, "show a row for each single change")->excludes(step);
   AddNumber(command, "--limit", 1, "show about this many of the earliest rows; default: 200",
             arguments->limit);
+  AddIncompleteOption(command, arguments->allows_incomplete);
   AddTimelineOption(command, line.backup, "the timeline; default: the only one that fits");
   command
       .add_option("--temp-dir", line.backup.temp_directory,
@@ -228,7 +233,7 @@ void AddBackupChanges(CLI::App& parent, CommandLine& line) {
     RefuseSelectOption(parent);
     line.needs_database = false;
     line.run = [&line, arguments](Console& console) {
-      return ShowChanges(line.common, line.backup, ChangeQueryOf(*arguments), console);
+      return ShowChanges(line.common, line.backup, *arguments, console);
     };
   });
 }

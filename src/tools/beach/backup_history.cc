@@ -22,6 +22,7 @@ namespace {
 struct KeyHistoryArguments : QueryArguments {
   std::string key;
   std::uint64_t limit = history::KeyQuery().writes_max;
+  bool allows_incomplete = false;
 };
 
 std::string UndoOfWrite(history::CommandParts parts, const history::KeyWrite& write) {
@@ -77,7 +78,9 @@ Outcome ShowKeyHistory(const Common& common, const BackupArguments& backup,
   ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(backup, backup.timeline));
   const auto read = [&] {
     Progress progress(console, "reading", Progress::kBytes);
-    return history::ReadKeyHistory(SourceOf(opened, backup, progress), query);
+    history::Source source = SourceOf(opened, backup, progress);
+    source.allows_incomplete = arguments.allows_incomplete;
+    return history::ReadKeyHistory(source, query);
   };
   ASSIGN_OR_RETURN(const history::KeyHistory found, read());
   history::CommandParts parts = CommandPartsOf(backup);
@@ -127,6 +130,7 @@ void AddBackupHistory(CLI::App& parent, CommandLine& line) {
   AddMomentOption(command, "--to", arguments->to, "and up to this one; default: the latest state");
   AddNumber(command, "--limit", 1, "show this many of the newest writes; default: 50",
             arguments->limit);
+  AddIncompleteOption(command, arguments->allows_incomplete);
   AddTimelineOption(command, line.backup, "the timeline; default: the only one that fits");
   command.callback([&line, &parent, arguments] {
     RefuseSelectOption(parent);

@@ -31,6 +31,11 @@ CLI::Option* AddDatabaseOption(CLI::App& command, const char* name, std::optiona
   });
 }
 
+void AddIncompleteOption(CLI::App& command, bool& allows_incomplete) {
+  command.add_flag("--allow-incomplete", allows_incomplete,
+                   "go on with a warning if the archive or the moments leave out some writes");
+}
+
 void RefuseSelectOption(const CLI::App& backup) {
   if (backup.get_parent()->count("--select") > 0)
     throw CLI::ValidationError("--select", "use --database instead");

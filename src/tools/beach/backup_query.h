@@ -28,6 +28,7 @@ CLI::Option* AddMomentOption(CLI::App& command, const char* name,
                              std::optional<archive::Moment>& moment, const char* about);
 CLI::Option* AddDatabaseOption(CLI::App& command, const char* name, std::optional<int>& database,
                                const char* about);
+void AddIncompleteOption(CLI::App& command, bool& allows_incomplete);
 // Throws a usage error for --select, which these commands would ignore.
 void RefuseSelectOption(const CLI::App& backup);
 

@@ -1,6 +1,7 @@
 #include "tools/beach/backup_recover.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,10 +12,8 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "archive/shard_logs.h"
+#include "archive/restore/timeline_plan.h"
 #include "base/try.h"
-#include "history/differences.h"
-#include "text/numbers.h"
 #include "tools/beach/backup_commands.h"
 #include "tools/beach/backup_query.h"
 #include "tools/beach/database.h"
@@ -23,23 +22,29 @@
 #include "tools/beach/remote.h"
 #include "tools/cli/option_value.h"
 #include "undo/archive_guard.h"
-#include "undo/key_recovery.h"
+#include "undo/recovery.h"
 
 namespace beachdb::tools {
 namespace {
 
-struct UndoArguments {
-  bool has_target() const { return into_database || !into_prefix.empty(); }
+constexpr const char* kHiddenConflicts =
+    "--to now also undoes all later writes of these keys, instead of listing them as conflicts: "
+    "find the end of the accident with beach backup changes, or name each key with --key, or add "
+    "--undo-later-writes";
+
+struct UndoArguments : undo::RecoveryRequest {
+  bool hides_conflicts() const {
+    const bool names_each_key = patterns.empty() && !keys.empty();
+    return ends_now && !has_target() && !names_each_key && !undoes_later_writes;
+  }
 
   QueryArguments query;
   std::vector<std::string> patterns;
   std::vector<std::string> keys;
-  std::vector<std::string> kinds;  // of change; all if it is empty
-  std::string into_prefix;
-  std::optional<int> into_database;
-  undo::TtlChoice ttl = undo::TtlChoice::kKeep;
   bool allows_other_timeline = false;
   bool ends_now = false;
+  bool undoes_later_writes = false;
+  bool allows_incomplete = false;
   bool lists_all = false;
   bool yes = false;
 };
@@ -53,6 +58,8 @@ Status CheckUndoArguments(const Common& common, const UndoArguments& arguments) 
   } else if (arguments.into_database && arguments.into_database == arguments.query.database &&
              arguments.into_prefix.empty()) {
     fault = "--into-database names the keys' own database: remove it, or add --into-prefix";
+  } else if (arguments.yes && arguments.hides_conflicts()) {
+    fault = kHiddenConflicts;
   }
   return fault == nullptr ? OkStatus() : Error(Code::kInvalidArgument, fault);
 }
@@ -94,23 +101,20 @@ Result<std::uint64_t> TimelineOfLiveServer(const std::vector<undo::ArchivedShard
           "these changes may belong to another database, because the server writes "
           "{}: check the archive's address and --connect, or add "
           "--allow-other-timeline if the server is a restored copy or has "
-          "started a new timeline",
+          "started a new timeline; only the values then show its later writes",
           timeline == 0 ? "no archive" : "another timeline, " + archive::TimelineText(timeline)));
 }
 
-std::vector<undo::LogEnd> LogEndsOf(const SurveyedArchive& opened, std::uint64_t timeline) {
-  std::vector<undo::LogEnd> ends;
-  for (const archive::LogSurvey& log : opened.logs) {
-    const archive::LogId id = log.description.id;
-    if (id.timeline == timeline && log.head)
-      ends.push_back({archive::ShardOfLog(id), log.head->last.position, log.head->last_time_ms});
-  }
-  return ends;
+bool BeginsIn(std::uint64_t timeline, const SurveyedArchive& opened, const archive::Moment& from) {
+  archive::RestoreRequest request{.timeline = timeline};
+  return request.SetMoment(from).ok() &&
+         archive::PlanTimeline(opened.logs, request, SystemTimeMs()).ok();
 }
 
-// Opens the archive once it has the whole interval, and sets `backup.timeline` to the server's.
+// Opens the archive once it has the whole interval. If the server writes the timeline, the call
+// sets `backup.timeline` to it, and otherwise clears `arguments.server_writes_timeline`.
 Result<SurveyedArchive> OpenArchiveOfServer(undo::LiveServer& server, BackupArguments& backup,
-                                            const UndoArguments& arguments) {
+                                            UndoArguments& arguments) {
   // The archive itself shows whether it has reached a position.
   const std::uint64_t* const time = std::get_if<std::uint64_t>(&*arguments.query.to);
   if (time != nullptr && *time > SystemTimeMs())
@@ -119,10 +123,16 @@ Result<SurveyedArchive> OpenArchiveOfServer(undo::LiveServer& server, BackupArgu
   RETURN_IF_ERROR(server.Retry([&]() -> Status {
     ASSIGN_OR_RETURN(const auto live, undo::AskArchived(server));
     opened = OpenArchive(backup, backup.timeline);  // The store has retries of its own.
-    if (!opened.ok() || arguments.allows_other_timeline) return OkStatus();
-    ASSIGN_OR_RETURN(backup.timeline, TimelineOfLiveServer(live, *opened, arguments.query));
+    if (!opened.ok()) return OkStatus();
+    const Result<std::uint64_t> timeline = TimelineOfLiveServer(live, *opened, arguments.query);
+    if (arguments.allows_other_timeline &&
+        (!timeline.ok() || !BeginsIn(*timeline, *opened, *arguments.query.from))) {
+      arguments.server_writes_timeline = false;
+      return OkStatus();
+    }
+    ASSIGN_OR_RETURN(backup.timeline, timeline);
     if (time == nullptr) return OkStatus();
-    return undo::CheckReached(live, LogEndsOf(*opened, *backup.timeline), *time);
+    return undo::CheckReached(live, undo::LogEndsOf(opened->logs, *backup.timeline), *time);
   }));
   return opened;
 }
@@ -137,44 +147,13 @@ Result<std::unique_ptr<rdb_keys::ScanConnection>> ConnectForUndo(Common common, 
   return std::unique_ptr<rdb_keys::ScanConnection>(std::move(remote));
 }
 
-Result<types::Contents> ContentsOfState(const history::KeyState& state) {
-  if (!state.record) return types::Contents();
-  ASSIGN_OR_RETURN(types::Contents contents, types::ContentsOf(*state.records, *state.record));
-  contents.visit = [visit_all = std::move(contents.visit)](const types::RowVisitor& visit) {
-    return visit_all([&](types::Row row) -> Result<bool> {
-      RETURN_IF_ERROR(Interruption::Check());
-      return visit(row);
-    });
-  };
-  return contents;
-}
-
-bool IsOfChosenKind(const history::KeyDifference& key, const std::vector<std::string>& kinds) {
-  const char* const kind = !key.before.record ? "created"
-                           : key.after.record ? "changed"
-                                              : "deleted";
-  return kinds.empty() || std::find(kinds.begin(), kinds.end(), kind) != kinds.end();
-}
-
-Status UndoDifference(const history::KeyDifference& key, const UndoArguments& arguments,
-                      undo::KeyRecovery& recovery) {
-  if (arguments.has_target() && !key.before.record) return OkStatus();
-  undo::KeyChange change{.database = arguments.into_database.value_or(key.database),
-                         .key = arguments.into_prefix + std::string(key.key),
-                         .before_ms = key.before.expiry_now_ms};
-  ASSIGN_OR_RETURN(change.before, ContentsOfState(key.before));
-  // A key under another name must not exist yet.
-  if (!arguments.has_target()) {
-    ASSIGN_OR_RETURN(change.after, ContentsOfState(key.after));
-  }
-  return recovery.Add(std::move(change));
-}
-
 Outcome RecoverKeys(const Common& common, BackupArguments backup, UndoArguments arguments,
                     Console& console) {
   RETURN_IF_ERROR(CheckUndoArguments(common, arguments));
   ASSIGN_OR_RETURN(arguments.into_prefix, ArgumentBytes(common, arguments.into_prefix));
-  ASSIGN_OR_RETURN(const history::KeyFilter filter, UndoFilterOf(common, arguments));
+  ASSIGN_OR_RETURN(arguments.filter, UndoFilterOf(common, arguments));
+  arguments.interval = {*arguments.query.from, arguments.query.to};
+  arguments.is_dry_run = !arguments.yes;
   RecoveryReport report(console, {common.json, !arguments.yes, arguments.lists_all});
   undo::LiveServer server([&common](int database) { return ConnectForUndo(common, database); },
                           net::PosixNetwork().clock());
@@ -187,36 +166,16 @@ Outcome RecoverKeys(const Common& common, BackupArguments backup, UndoArguments 
     report.ShowReading(done);
     return Interruption::Check();
   };
-  undo::KeyRecovery recovery(
-      server, {.is_dry_run = !arguments.yes,
-               .ttl = arguments.ttl,
-               .seed = source.environment->Seed(),
-               .report = [&report](const auto& change,
-                                   const auto& result) { report.AddKey(change, result); },
-               .on_staged = [&report](std::uint64_t bytes) { report.ShowStaged(bytes); }});
+  source.allows_incomplete = arguments.allows_incomplete;
+  const undo::RecoveryObserver observer{
+      .on_key = std::bind_front(&RecoveryReport::AddKey, &report),
+      .on_definition = std::bind_front(&RecoveryReport::AddDefinition, &report),
+      .on_staged = std::bind_front(&RecoveryReport::ShowStaged, &report),
+      .check = &Interruption::Check};
   ASSIGN_OR_RETURN(const std::string scratch, MakeScratchDirectory(backup.temp_directory));
-  std::uint64_t left_out = 0;
-  Result<history::Coverage> read =
-      history::VisitDifferences(source, {*arguments.query.from, arguments.query.to}, filter,
-                                scratch, [&](const history::KeyDifference& key) {
-                                  if (IsOfChosenKind(key, arguments.kinds))
-                                    return UndoDifference(key, arguments, recovery);
-                                  ++left_out;
-                                  return OkStatus();
-                                });
-  if (read.ok() && left_out > 0) {
-    read->warnings.push_back(
-        fmt::format("--only leaves out {} with another kind of change from --from to --to; use "
-                    "--list without --only to see all keys",
-                    Counted(left_out, "key")));
-  }
-  if (read.ok() && arguments.ends_now && !arguments.has_target()) {
-    read->warnings.emplace_back(
-        "--to now also undoes all later writes of these keys, instead of listing them as "
-        "conflicts: find the end of the accident with beach backup changes");
-  }
-  const Status flushed = read.ok() ? recovery.Flush() : OkStatus();
-  return report.Finish(flushed.ok() ? read : flushed.error());
+  Result<history::Coverage> read = undo::Recover(server, source, arguments, observer, scratch);
+  if (read.ok() && arguments.hides_conflicts()) read->warnings.emplace_back(kHiddenConflicts);
+  return report.Finish(read);
 }
 
 // ---- the options --------------------------------------------------------------------------------
@@ -261,6 +220,11 @@ void AddUndoOptions(CLI::App& command, UndoArguments& arguments) {
   command.add_flag("--list", arguments.lists_all, "list every key, not only the conflicts");
   command.add_flag("--allow-other-timeline", arguments.allows_other_timeline,
                    "accept a server that does not write this timeline of the archive");
+  AddIncompleteOption(command, arguments.allows_incomplete);
+  command.add_flag("--allow-eviction", arguments.allows_eviction,
+                   "recover keys even if the server must then evict some");
+  command.add_flag("--undo-later-writes", arguments.undoes_later_writes,
+                   "accept --to now for other keys than those of --key");
   command.add_flag("--yes", arguments.yes, "make the changes; without it, this is a dry run");
 }
 
@@ -272,9 +236,9 @@ void AddBackupRecover(CLI::App& parent, CommandLine& line) {
       "  beach backup recover s3://backups/shop --connect db1:6379 --match 'user:*' \\\n"
       "      --from 2026-01-31T09:30:00Z --to 2026-01-31T09:31:00Z\n\n"
       "Each selected key that changed between the two moments gets the value that it had at\n"
-      "--from, and a key that was created is removed. A key that no longer has its value of --to\n"
-      "is a conflict, and stays as it is. Nothing is written without --yes. After an\n"
-      "interruption, run the same command again.\n\n"
+      "--from, and a key that was created is removed. A key that a client has written since --to\n"
+      "is a conflict, and stays as it is. Indexes, functions and the jobs of receipts return too.\n"
+      "Nothing is written without --yes. After an interruption, run the same command again.\n\n"
       "The exit code is 1 if there are conflicts, and 7 if some keys could not be recovered.");
   const auto arguments = std::make_shared<UndoArguments>();
   AddUndoOptions(command, *arguments);

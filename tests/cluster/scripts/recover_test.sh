@@ -21,9 +21,11 @@ flush_and_undo() {
   bad=$(date +@%s.%3N)
   "$@"
   exits 0 '' beach_at 2 put key007 newer
-  exits 1 'conflict  db 0  key007.*restored 300 keys, removed 0; 1 conflict' \
+  check "a revoked key" "OK 1" "$(printf 'SET key008 newer\nDEL key008\n' | cli | xargs)"
+  exits 1 'conflict  db 0  key00[78].*restored 299 keys, removed 0; 2 conflicts' \
     beach_at 2 backup recover "$work/archive" --from "$good" --to "$bad" --yes
   check "the newer value" newer "$(cli SET key007 value GET)"
+  check "the revoked key" OK "$(cli SET key008 value NX)"
   check "the recovered keys" "$expected" "$(contents)"
 }
 shard() {

@@ -65,9 +65,13 @@ cli SET user:2 newer > /dev/null
 check "a conflict" '{"keys":? {"outcome":"conflict","database":0,"key":"user:2",*"restored":5,"removed":1,*"conflicts":1,*<exit 1>' \
   recover "${accident[@]}" --yes --json
 check "stays" newer cli SET user:2 oops GET
-check "a second run continues" "*restored 1 key, removed 0; 0 conflicts, 6 already recovered" recover "${accident[@]}" --yes
+check "even with the value of the accident" "*user:2  (it was written later, at *1 conflict, 6 already recovered <exit 1>" \
+  recover "${accident[@]}" --yes
+check "--to now for a pattern" "*--undo-later-writes*<exit 2>" recover --from "$good" --to now --match 'user:*' --yes
+check "resolves the conflict of one key" "*restored 1 key, removed 0; 0 conflicts" recover --from "$good" --to now --key user:2 --yes
 check "all keys are back" "$original" contents
-check "the recovery is undone" "*restored 5 keys, removed 2; 0 conflicts" recover --from "$bad" --to "$(position)" --database 0 --yes
+check "the recovery is undone" "*restored 5 keys, removed 2; 0 conflicts" \
+  recover --from "$bad" --to now --undo-later-writes --database 0 --yes
 check "exactly" "$spoiled" contents
 
 full=$(position)
@@ -83,7 +87,9 @@ interrupt() {
 check "the command waits for the archive" "*would restore 14 keys*" recover --from "$full" --to now
 check "and warns of that end" "*--to now also undoes*" recover --from "$full" --to now
 flushed_at=$(beach backup list archive | awk '$1 == "flushall" { print $2 }')
-check "and of a start at the accident" "*written exactly at the time --from*" recover --from "$flushed_at" --to now
+check "a start at the accident" "*written exactly at the time --from*--allow-incomplete*<exit 2>" \
+  recover --from "$flushed_at" --to now
+check "on request" "*warning: *written exactly*no selected key*" recover --from "$flushed_at" --to now --allow-incomplete
 flush=(--from "$full" --to "$(position)")
 cli CLIENT PAUSE 60000 WRITE > /dev/null
 check "a signal" "*a signal has stopped*<exit 4>" interrupt
@@ -114,6 +120,16 @@ many=$(position)
 cli -n 9 FLUSHDB > /dev/null
 check "more keys than fit into a batch" "*restored 5,000 keys, removed 0; 0 conflicts" recover --from "$many" --to "$(position)" --yes
 check "are all back" 5000 cli -n 9 DBSIZE
+
+printf 'SELECT 9\nFT.CREATE shells SCHEMA name TEXT\n' | run
+indexed=$(position)
+cli -n 9 FT.DROPINDEX shells > /dev/null
+dropped=(--from "$indexed" --to "$(position)")
+check "an index in a dry run" "restore   index shells of db 9*would restore 1 of 1 indexes*add --yes*" recover "${dropped[@]}"
+check "in JSON" '*"definitions":?{"outcome":"restored","kind":"index","database":9,"name":"shells"*' \
+  recover "${dropped[@]}" --yes --json
+cli -n 9 FT.DROPINDEX shells > /dev/null
+check "an index that was dropped again" "conflict  index shells of db 9*<exit 1>" recover "${dropped[@]}" --yes
 
 check "no server" "*--connect is required*<exit 2>" beach backup recover archive "${accident[@]}"
 check "no end" "*--to is required*<exit 2>" recover --from "$good"
