@@ -58,7 +58,8 @@ SIM_TEST(SignalsTest, OnlyReadsPopsOfJobsAndTheRecordsOfLibrariesAreSafeToRepeat
   for (const char* safe :
        {"GET a", "WATCH a", "SCRIPT LOAD return", "LPOP q", "BRPOP q q2 0.1", "ZPOPMIN qz",
         "MULTI\nZADD unacked_index 1 tag\nHSET unacked tag job\nEXEC", "HDEL app_unacked tag",
-        "SET unacked_mutex a NX", "SADD _kombu.binding.celery a", "PUBLISH /0.celeryev/worker a",
+        "SET unacked_mutex a NX", "SADD _kombu.binding.celery a", "DEL celeryev.1 a.celery.pidbox",
+        "EVAL return 1 _kombu.binding_deadlines", "PUBLISH /0.celeryev/worker a",
         "SETEX celery-task-meta-1 60 a", "ZADD rq:wip:default 1 a", "HINCRBY rq:worker:a done 1"})
     EXPECT_TRUE(signals_after(safe)) << safe;
   for (const char* unsafe :
@@ -67,6 +68,19 @@ SIM_TEST(SignalsTest, OnlyReadsPopsOfJobsAndTheRecordsOfLibrariesAreSafeToRepeat
         "INCR unacked_count", "RPUSH rq:queue:default a", "DEL rq:job:a a", "BEACH.FLUSH",
         "MULTI\nHSET unacked tag job\nINCR n\nEXEC"})
     EXPECT_FALSE(signals_after(unsafe)) << unsafe;
+}
+
+SIM_TEST(SignalsTest, APushToAJobQueueIsSafeToRepeatOnlyAfterWatch) {
+  UseJobQueues(*this);
+  settings.deadline = 100 * service::kMillisecond;
+  for (const std::string watch : {"WATCH unacked", "PING"}) {
+    RespClient client = Connect();
+    client.Ask(watch);
+    client.Ask("MULTI\nHDEL unacked tag\nRPUSH q job\nEXEC");
+    log.HoldBarriers();
+    EXPECT_THAT(client.Ask("GET a"), StartsWith(watch == "PING" ? "-TRYAGAIN" : "-LOADING"));
+    log.Release();
+  }
 }
 
 SIM_TEST(SignalsTest, AWriteIsRecentUntilTheClientHasBeenSilentForLongEnough) {

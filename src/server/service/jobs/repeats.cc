@@ -14,16 +14,16 @@ namespace {
 // repeat these commands after a lost connection to Redis too. Celery's names may have a prefix.
 struct LibraryRecord {
   std::string_view pattern;
-  std::string_view commands;  // Each name has a space on both sides.
+  std::string_view commands;  // Each name has a space on both sides. An empty list has all.
 };
 constexpr LibraryRecord kLibraryRecords[] = {
     {"*unacked", " hset hdel "},
     {"*unacked_index", " zadd zrem "},
     {"*unacked_mutex", " set evalsha "},
-    {"*_kombu.binding.*", " sadd srem "},
     {"*celery-task-meta-*", " set setex del expire publish "},
-    {"*celeryev*", " publish "},
-    {"*celery.pidbox*", " publish "},
+    {"*_kombu.*", ""},
+    {"*celeryev*", ""},
+    {"*celery.pidbox*", ""},
     {"rq:*",
      " set setex del expire persist hset hsetnx hdel hincrby hincrbyfloat sadd srem zadd zrem"
      " zremrangebyscore lrem lmove blmove xadd publish "}};
@@ -38,7 +38,7 @@ bool ListsCommand(std::string_view commands, std::string_view name) {
 
 bool WritesLibraryRecord(const CommandSpec& spec, std::string_view key_or_channel) {
   return std::ranges::any_of(kLibraryRecords, [&](const LibraryRecord& record) {
-    return ListsCommand(record.commands, spec.name) &&
+    return (record.commands.empty() || ListsCommand(record.commands, spec.name)) &&
            protocol::GlobMatches(record.pattern, key_or_channel);
   });
 }
@@ -60,9 +60,13 @@ bool IsSafeToRepeat(const Pipeline& pipeline, std::size_t index, const JobQueues
     const KeyIndexes keys = spec->KeysOf(args);
     if (keys.count() == 0) return false;
     const bool gets_receipt = spec->has(kPops) && i == index && !IsMove(*spec);
+    // Celery puts a job back in a transaction after WATCH, which no client repeats unchanged.
+    const bool is_guarded_push =
+        spec->has(kPushes) && i > index && pipeline.commands()[index].watch != nullptr;
     for (std::size_t key = keys.Front(); key != 0; key = keys.After(key)) {
       const std::string_view name = ClientKey(args[key]);
-      if (!(gets_receipt ? queues.Matches(name) : WritesLibraryRecord(*spec, name))) return false;
+      if ((gets_receipt || is_guarded_push) && queues.Matches(name)) continue;
+      if (!WritesLibraryRecord(*spec, name)) return false;
     }
   }
   return true;
