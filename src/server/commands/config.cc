@@ -94,13 +94,7 @@ Status ConfigGet(Call& call) {
 void ChangeOption(const Call& call, const Setting& setting, const Settings& next) {
   if (!IsStoredOption(setting))
     return call.SetFlag(call.service.settings.*setting.number, next.*setting.number);
-  using Source = StoredOptions::Source;
-  const Source source = call.service.cluster != nullptr ? Source::kCluster : Source::kNode;
-  StoredOptions& options = call.shard().stored_options;
-  std::optional<std::string> before = options.Exchange(source, setting, setting.Get(next));
-  call.OnRollback([&options, &setting, source, before = std::move(before)] {
-    options.Exchange(source, setting, before);
-  });
+  ApplyOptionRecord(call, KeyOfStoredOption(setting.name), setting.Get(next));
 }
 
 // Collects the changes of one CONFIG SET. Either all of them take effect, or none does.
@@ -119,15 +113,16 @@ class ConfigChange {
     return NoteChanged(*setting);
   }
 
-  // A stored limit or policy also holds on nodes whose configuration does not confine it, so the
-  // databases to which this node confines it are stored too.
+  // During an upgrade, a stored limit or policy also holds on older nodes whose flags do not
+  // confine it, so the databases to which this node confines it are stored too.
   Status KeepEvictionConfined() {
     const auto changes = [this](std::string_view name) {
       return std::ranges::count(changed_, FindSetting(name).value()) != 0;
     };
     const Setting& databases = *FindSetting("maxmemory-databases").value();
-    if (call_.service.cluster == nullptr || changes(databases.name) ||
-        (!changes("maxmemory") && !changes("maxmemory-policy")))
+    if (call_.service.cluster == nullptr ||
+        call_.service.cluster->status()->version >= cluster::kStoredFlagsVersion ||
+        changes(databases.name) || (!changes("maxmemory") && !changes("maxmemory-policy")))
       return OkStatus();
     const std::string value = OptionInForce(call_, databases);
     return value.empty() ? OkStatus() : Add(databases.name, value);
@@ -192,7 +187,7 @@ class ConfigChange {
   }
 
   Status NoteChanged(const Setting& setting) {
-    if (IsStoredOption(setting) && call_.service.cluster != nullptr)
+    if (IsStoredOption(setting))
       RETURN_IF_ERROR(WriteStoredOption(call_, setting, setting.Get(next_)));
     changed_.push_back(&setting);
     return OkStatus();

@@ -1,17 +1,27 @@
-// Implements BEACH.SHARED, with which the nodes copy the state that all shards share.
+// Implements BEACH.SHARED, with which the nodes copy the state that all shards share, and store
+// their flags.
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/try.h"
 #include "commands/table.h"
+#include "server_base/codec.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/sharded/shared_state.h"
+#include "service/stored_options.h"
 
 namespace beachdb::service {
 namespace {
 
 Status CopySharedState(Call& call) {
+  if (call.Is(1, "options")) {
+    const auto updates = cluster::Decode<std::vector<OptionUpdate>>(call.args[2]);
+    if (!updates) return SyntaxError();
+    ASSIGN_OR_RETURN(const bool is_stored, UpdateStoredOptions(call, *updates));
+    return call.ReplyInteger(is_stored ? 1 : 0);
+  }
   if (call.Is(1, "import")) {
     ASSIGN_OR_RETURN(const std::uint64_t newer, ImportSharedState(call, call.args[2]));
     return call.ReplyInteger(static_cast<std::int64_t>(newer));
@@ -28,7 +38,7 @@ Status CopySharedState(Call& call) {
 std::span<const CommandRow> SharedStateCommands() {
   // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.shared", 3, Route::kWrite, kNoKey, CopySharedState, "EXPORT revision|IMPORT copy", kAdmin | kServerOnly | kNotInScripts}, {"beach", kDocWrites, "Copies the functions and the stored options between shards. Only the server runs it.", "O(n) for n bytes in all libraries"}},
+      {{"beach.shared", 3, Route::kWrite, kNoKey, CopySharedState, "EXPORT revision|IMPORT copy|OPTIONS updates", kAdmin | kServerOnly | kNotInScripts}, {"beach", kDocWrites, "Copies the functions and the stored options between shards, and stores changed flags. Only the server runs it.", "O(n) for n bytes in all libraries"}},
   };
   // clang-format on
   return kCommands;

@@ -241,23 +241,11 @@ class Daemon {
 
   void ReloadOptions(const std::vector<const service::Setting*>& changed,
                      const service::Settings& next) {
-    std::vector<service::OptionValue> values;
     for (const service::Setting* setting : changed) {
-      if (IsStoredOption(*setting)) {
-        values.push_back({setting->name, setting->Get(next)});
-      } else {
-        settings_.*setting->number = next.*setting->number;
-      }
+      if (!IsStoredOption(*setting)) settings_.*setting->number = next.*setting->number;
     }
-    service::StoredOptions& options = server_.service().shard().stored_options;
-    options.Merge(service::StoredOptions::Source::kNode, values);
-    for (const auto& [name, value] : values) {
-      const std::string stored = options.Get(*service::FindSetting(name).value());
-      if (stored == value) continue;
-      logger().Warning(
-          fmt::format("{} stays '{}', which the cluster has stored; change it with CONFIG SET",
-                      name, EscapeBytes(stored)));
-    }
+    if (const Status reloaded = server_.ReloadFlags(next); !reloaded.ok())
+      logger().Warning("send SIGHUP again to store the flags: " + reloaded.error().message());
   }
 
   const Invocation& invocation_;

@@ -9,6 +9,7 @@
 #include "commands/table.h"
 #include "daemon/access/exposure.h"
 #include "daemon/cluster_config.h"
+#include "daemon/flag_keeper.h"
 #include "daemon/rdb_sender.h"
 #include "daemon/replica_workers.h"
 #include "inspector/archive_search.h"
@@ -85,7 +86,8 @@ Server::Server(service::Settings& settings, ServerContext context)
                environment_ != nullptr ? *environment_ : context_.environment,
                node_ != nullptr ? static_cast<LogView&>(*node_) : context_.log, *this,
                context_.sink),
-      sharding_(node_ != nullptr ? std::make_unique<sharding::ShardedNode>() : nullptr) {
+      sharding_(node_ != nullptr ? std::make_unique<sharding::ShardedNode>() : nullptr),
+      flag_keeper_(std::make_unique<FlagKeeper>(service_, context_.network)) {
   service_.cluster = node_.get();
   service_.sharding = sharding_.get();
   service_.routers = &routers_;
@@ -100,6 +102,7 @@ Server::Server(service::Settings& settings, ServerContext context)
 }
 
 Server::~Server() {
+  flag_keeper_->Stop();
   // Without a call of Stop, the reactors need not wait for the cluster to decide pending writes.
   if (node_ != nullptr) {
     sharding_->StopThreads();
@@ -127,7 +130,10 @@ Status Server::Start(const Access& access) {
         network.Listen({.path = settings.unix_socket, .mode = settings.access.socket_mode}));
   }
   RETURN_IF_ERROR(OpenDatabase());
-  if (node_ == nullptr) RemoveLeftoverCheckpoints(shard_);
+  if (node_ == nullptr) {
+    RemoveLeftoverCheckpoints(shard_);
+    flag_keeper_->ApplyBeforeServing();
+  }
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
@@ -147,7 +153,11 @@ Status Server::Start(const Access& access) {
     ASSIGN_OR_RETURN(threads_.emplace_back(),
                      network.Start("beachd-reactor", [&reactor] { reactor->Run(); }));
   }
-  return OkStatus();
+  return flag_keeper_->Start();
+}
+
+Status Server::ReloadFlags(const service::Settings& settings) {
+  return flag_keeper_->Reload(settings);
 }
 
 bool Server::is_in_lobby() const { return node_ != nullptr && node_->is_in_lobby(); }
@@ -346,6 +356,7 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
 
 Status Server::Stop(const std::function<void()>& before_closing) {
   service_.stopping = true;
+  flag_keeper_->Stop();
   service_.clock.SleepNanos(service_.settings.drain_time);
   // A worker may record its job on another connection, so all of them stay open meanwhile.
   for (const auto& reactor : reactors_) reactor->HoldPops();

@@ -13,7 +13,8 @@
 // In a sharded cluster, each replica has a sequencer of its own (see replica_workers.h), and the
 // clients' writes reach it through the shard's observer (see sharding/README.md).
 //
-// One thread must call Start, Stop and the destructor. Any thread may call the other methods.
+// One thread must call Start, ReloadFlags, Stop and the destructor. Any thread may call the other
+// methods.
 #pragma once
 
 #include <array>
@@ -54,6 +55,8 @@ class ArchiveSearch;
 }  // namespace beachdb::inspector
 
 namespace beachdb::server {
+
+class FlagKeeper;
 
 // The dependencies of a server, which tests can replace with simulated ones. They must outlive the
 // server.
@@ -98,6 +101,8 @@ class Server final : private service::Host {
   // connection whose certificate is no longer trusted is closed before its next command. The
   // secret of the peer port is not replaced.
   void ReplaceAccess(const Access& access) EXCLUDES(mu_);
+  // Acts on the changed flags of the stored options (see service/flag_rules.h).
+  Status ReloadFlags(const service::Settings& settings);
   // Shuts the server down gracefully. The server reports that it is not ready, and keeps serving
   // for drain-time. It gives the workers of job queues up to a second to record their jobs. A
   // cluster's node then hands over each leadership. The server then refuses new requests, finishes
@@ -170,6 +175,7 @@ class Server final : private service::Host {
   std::array<std::optional<Workers>, service::kRoutes - 1> workers_;
   std::optional<Workers> unbounded_workers_;
   std::optional<Sweeper> sweeper_;
+  const std::unique_ptr<FlagKeeper> flag_keeper_;
   std::unique_ptr<RdbSender> rdb_sender_;
   std::vector<std::unique_ptr<net::Thread>> threads_;  // the threads of the reactors
 };

@@ -11,6 +11,7 @@
 #include "raft_store/missing_files.h"
 #include "raft_store/node_file.h"
 #include "server_base/data_directory.h"
+#include "server_base/option_keys.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -40,7 +41,8 @@ Result<bool> HasUserKeys(const Db& db, std::uint64_t now_ms) {
   keys.SkipValues();
   for (keys.SeekToFirst(); keys.Valid(); keys.Next()) {
     const bool has_expired = keys.expires_at_ms() != 0 && keys.expires_at_ms() <= now_ms;
-    if (!has_expired && !keys.key().starts_with(kStatePrefix)) return true;
+    const std::string_view key = keys.key();
+    if (!has_expired && !key.starts_with(kStatePrefix) && !IsStoredOptionKey(key)) return true;
   }
   RETURN_IF_ERROR(keys.status());
   return false;

@@ -331,6 +331,9 @@ void RootLoop::CheckJobQueues() {
 
 void RootLoop::Describe(ClusterStatus& status) const {
   status.job_queues_wait = job_queues_wait_;
+  for (auto& [name, value] :
+       context_.shard.stored_options.ValuesFrom(service::StoredOptions::Source::kRecord))
+    status.stored_options.push_back({std::move(name), std::move(value)});
   if (parts_ != nullptr) {
     if (!parts_->join.refusal().empty())
       status.problems.push_back("The leader refuses: " + parts_->join.refusal());

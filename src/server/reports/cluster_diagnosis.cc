@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/strings.h"
+#include "service/flag_rules.h"
 
 namespace beachdb::service {
 namespace {
@@ -36,7 +37,7 @@ class ClusterDiagnoser {
       for (const MemberStatus& member : status_.members)
         member.live ? CheckLiveMember(member) : ExplainSilence(member);
       CheckAgreement();
-      CheckReportedOptions();
+      CheckEvictedDatabases();
       if (sharding_ != nullptr) AddShardProblems();
     }
     const bool healthy = problems_.empty();
@@ -46,6 +47,7 @@ class ClusterDiagnoser {
       AdviseOnRemovals();
       AdviseOnTime();
       AdviseOnVersions();
+      AdviseOnFlags();
       AdviseOnVoters();
     }
     return {std::move(problems_), healthy};
@@ -229,38 +231,51 @@ class ClusterDiagnoser {
     const std::string digests = Disagreement(
         [](const cluster::NodeReport& report) { return IdText(report.config_digest); });
     if (!digests.empty()) {
-      Add("The members have different users or request limits, or different job-queues (config "
-          "digest {}), so a request may "
-          "be treated differently after a failover. Give all nodes the same users-file, "
-          "password-hash, limits and options of job queues, and reload them with SIGHUP.",
-          digests);
+      Add("The members have different users or request limits{} (config digest {}), so a request "
+          "may be treated differently after a failover. Give all nodes the same users-file, "
+          "password-hash and limits, and reload them with SIGHUP.",
+          status_.version == cluster::kReceiptsVersion ? ", or different job-queues" : "", digests);
     }
   }
 
-  void CheckReportedOptions() {
-    std::map<std::string, MembersByValue> options;
+  void CheckEvictedDatabases() {
+    constexpr std::string_view kName = "maxmemory-databases";
+    if (std::ranges::count(status_.stored_options, kName, &cluster::ReportedOption::name) > 0)
+      return;
+    std::vector<OptionMap> voters;
+    MembersByValue members_by_flag;
     for (const MemberStatus& member : status_.members) {
-      if (!member.live || !member.report) continue;
-      for (const auto& [name, value] : member.report->options)
-        NoteValue(options[name], fmt::format("'{}'", EscapePeerText(value)), member);
+      if (!member.report || (!member.member.voter && sharding_ == nullptr)) continue;
+      voters.push_back(OptionMapOf(member.report->options));
+      NoteValue(members_by_flag, DescribeFlag(voters.back(), kName), member);
     }
-    for (const auto& [name, members_by_value] : options) {
-      const std::string values = Disagreement(members_by_value);
-      if (values.empty()) continue;
-      Add("The members have different values of {} ({}), so {}.", EscapePeerText(name), values,
-          EffectAndRemedy(name));
-    }
+    if (voters.empty() || SafestOptions(voters).contains(kName)) return;
+    Add("The members' flags for {} name no common database ({}), so eviction may be suspended. "
+        "Choose the databases with CONFIG SET, or give all nodes the same flag.",
+        kName, ListOf(members_by_flag));
   }
 
-  std::string EffectAndRemedy(std::string_view option) const {
-    if (option.starts_with("stream-")) {
-      return "a failover changes which messages a new stream remembers. Configure the same value "
-             "on all nodes, because CONFIG SET changes only one";
+  // The differences leave the cluster healthy, because every leader uses the stored values.
+  void AdviseOnFlags() {
+    std::vector<std::pair<const MemberStatus*, OptionMap>> members;
+    for (const MemberStatus& member : status_.members) {
+      if (member.live && member.report &&
+          member.report->protocol_version >= cluster::kStoredFlagsVersion)
+        members.emplace_back(&member, OptionMapOf(member.report->options));
     }
-    return fmt::format(
-        "a failover changes which keys are evicted. Configure the same value on all nodes{}",
-        status_.version >= cluster::kReceiptsVersion ? ", or store it for all with CONFIG SET"
-                                                     : "");
+    for (const auto& [name, value] : status_.stored_options) {
+      MembersByValue members_by_flag;
+      bool has_flag = false;  // A value that only CONFIG SET has given needs no advice.
+      for (const auto& [member, flags] : members) {
+        has_flag |= flags.contains(name);
+        if (FlagDiffers(flags, name, value))
+          NoteValue(members_by_flag, DescribeFlag(flags, name), *member);
+      }
+      if (!has_flag || members_by_flag.empty()) continue;
+      Add("The stored option {} is '{}' on all nodes, although the flag is {}. CONFIG SET changes "
+          "it, and so does a changed flag, which waits for all voters if it may delete more.",
+          name, EscapeBytes(value), ListOf(members_by_flag));
+    }
   }
 
   void AdviseOnRemovals() {
@@ -318,7 +333,10 @@ class ClusterDiagnoser {
   }
 
   static std::string Disagreement(const MembersByValue& members_by_value) {
-    if (members_by_value.size() < 2) return "";
+    return members_by_value.size() < 2 ? "" : ListOf(members_by_value);
+  }
+
+  static std::string ListOf(const MembersByValue& members_by_value) {
     std::string text;
     for (const auto& [value, ids] : members_by_value)
       text += fmt::format("{}{} on {}", text.empty() ? "" : "; ", value, ids);

@@ -16,6 +16,7 @@
 #include "service/auth/access_directives.h"
 #include "service/eviction/bounded_cache.h"
 #include "service/eviction/cache_shares.h"
+#include "service/flag_rules.h"
 #include "service/time_units.h"
 #include "service/write/follow_guard.h"
 
@@ -149,6 +150,25 @@ CommandCounts AdjustedCommandCounts(const Metrics& metrics, const CommandSpec& s
   };
   return {count("calls", m.calls), count("rejected", m.rejected), count("failed", m.failed),
           count("nanos", m.nanos)};
+}
+
+OptionMap StoredOptionsOfNode(const Service& service) {
+  return OptionMapOf(service.shard().stored_options.ValuesFrom(StoredOptions::Source::kRecord));
+}
+
+std::string DifferingOptionsJson(const Service& service) {
+  const OptionMap flags = service.shard().stored_options.flags();
+  std::vector<std::string> options;
+  for (const auto& [name, value] : StoredOptionsOfNode(service)) {
+    if (!FlagDiffers(flags, name, value)) continue;
+    const auto flag = flags.find(name);
+    options.push_back(JsonObject()
+                          .Add("name", name)
+                          .Raw("stored", JsonText(value))
+                          .Raw("flag", flag != flags.end() ? JsonText(flag->second) : "null")
+                          .Text());
+  }
+  return JsonArray(options);
 }
 
 }  // namespace
@@ -373,6 +393,12 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     ClusterDiagnosis diagnosis =
         DiagnoseCluster(ClusterStatusOf(service), ShardingStatusOf(service).get());
     for (std::string& problem : diagnosis.problems) messages.push_back(std::move(problem));
+  } else {
+    // A value that only CONFIG SET has given is no problem. StatusJson lists it elsewhere.
+    const OptionMap flags = shard.stored_options.flags();
+    OptionMap stored = StoredOptionsOfNode(service);
+    std::erase_if(stored, [&flags](const auto& option) { return !flags.contains(option.first); });
+    if (const auto message = DescribeOverriddenFlags(stored, flags)) messages.push_back(*message);
   }
   AddArchiveMessage(shard, messages);
   return messages;
@@ -455,6 +481,7 @@ std::string StatusJson(Service& service) {
   status.Add("ready", service.ready())
       .Raw("messages", JsonArray(messages))
       .Add("version", Version())
+      .Raw("options_differing_from_flags", DifferingOptionsJson(service))
       .Raw("figures", metrics.Text());
   if (service.cluster != nullptr)
     status.Raw("cluster",

@@ -27,10 +27,8 @@ struct Checksum {
   static void Fields(auto& self, auto& visit) { visit(self.index, self.hash, self.keys); }
 };
 
-// The value in force of an option on which all members must agree. Equal settings have equal texts.
+// The name and the value of a stored option (see service/stored_options.h).
 struct ReportedOption {
-  static constexpr std::uint32_t kVersion = 3;  // The receiver needs this protocol version.
-
   std::string name;
   std::string value;
 
@@ -57,8 +55,8 @@ struct NodeReport {
   Checksum checksum;
   // This field is sent only in a HealthReport, so a node of protocol version 1 has none.
   std::optional<NodeHealth> health = {};
-  // The options that `config_digest` does not cover. They are an extension of the root's
-  // HealthReport. An option that a node omits is not compared.
+  // The node's flags for the stored options. They are an extension of the root's HealthReport. A
+  // node of protocol version 3 sends some of its values in force instead.
   std::vector<ReportedOption> options = {};
 
   // Returns the node's condition, or what the other fields show of it.
@@ -151,6 +149,7 @@ struct ClusterStatus {
   bool in_lobby = false;         // The node has not opened its directory, and `problems` say why.
   bool job_queues_wait = false;  // The option job-queues is set, but `version` is too low for it.
   bool is_asleep = false;  // The replica sleeps, and has the status with which it fell asleep.
+  std::vector<ReportedOption> stored_options = {};  // Only the root has them.
 };
 
 struct AdminRequest {

@@ -38,6 +38,8 @@ inline constexpr std::uint32_t kSleepVersion = 3;
 inline constexpr std::uint32_t kDiskSizeVersion = 3;
 // From this version on, entries have dates, and the leader writes the records of clock_records.h.
 inline constexpr std::uint32_t kDatesVersion = 3;
+// From this version on, nodes report their flags, and store them with the data.
+inline constexpr std::uint32_t kStoredFlagsVersion = 4;
 
 struct LogPosition {
   std::uint64_t index = 0;

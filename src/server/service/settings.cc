@@ -245,13 +245,11 @@ constexpr Setting kSettings[] = {
           "the value that it has first used, and XCFGSET changes it."),
     {"notify-keyspace-events", "CLASSES", Type::kEvents, kAnyTime, nullptr,
      &Settings::keyspace_events, 0, kForever,
-     "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA. "
-     "In a cluster, a value that was set with CONFIG SET is stored, and holds for all nodes."},
+     "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA."},
     Text("job-queues", "LIST", &Settings::job_queues, kAnyTime,
          "Queues whose popped jobs return unless their worker confirms them, so that a failure "
          "repeats a job instead of losing it. The entries are celery, celery:QUEUE, sidekiq, huey, "
-         "rq, resque, key:NAME and key patterns such as mail:*, separated by commas. In a cluster, "
-         "CONFIG SET stores this option and the next two for all nodes."),
+         "rq, resque, key:NAME and key patterns such as mail:*, separated by commas."),
     Duration("job-queues-hold", &Settings::job_queues_hold, kSecond,
              "Time after which a popped job counts as received if its connection is healthy. It "
              "must exceed the workers' read timeouts. Other jobs return after twice this time."),
@@ -260,8 +258,7 @@ constexpr Setting kSettings[] = {
            "workers connect through a proxy."),
     Size("maxmemory", &Settings::maxmemory, 0, 1024 * kTiB, kAnyTime,
          "Limit on the stored size of the keys that maxmemory-policy may evict, or 0 for none. It "
-         "does not limit RAM. As in Redis, k, m and g are powers of 1000. In a cluster, CONFIG SET "
-         "stores this option and the next two for all nodes."),
+         "does not limit RAM. As in Redis, k, m and g are powers of 1000."),
     Choice("maxmemory-policy", kEvictionPolicies, &Settings::maxmemory_policy, kAnyTime,
            "Selects the keys that the server deletes to stay within maxmemory. The volatile "
            "policies count and evict only keys with a TTL. With noeviction, there is no limit."),
@@ -421,6 +418,7 @@ Status Setting::Set(Settings& settings, std::string_view value) const {
     if (const auto databases = ParseEvictedDatabases(value); !databases.ok())
       return databases.error();
   }
+  settings.given.insert(name);
   if (type == Type::kText) {
     settings.*text = value;
     return OkStatus();

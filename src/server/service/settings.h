@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -102,18 +103,17 @@ struct Settings {
 
   RelaxedAtomic inline_elements = 128;
   RelaxedAtomic inline_size = 4096;
+  // The next three options are only the flags of the start (see stored_options.h).
   RelaxedAtomic stream_idmp_duration = 100;  // in seconds
   RelaxedAtomic stream_idmp_maxsize = 100;
-  RelaxedAtomic keyspace_events;  // the first value of Shard::keyspace_events
+  RelaxedAtomic keyspace_events;
   RelaxedAtomic script_time = 5 * kSecond;
   RelaxedAtomic script_memory = 64u << 20;
 
-  // The next three options are the first value of Shard::job_options.
+  // The next six options are only the flags of the start too.
   std::string job_queues;
   RelaxedAtomic job_queues_hold = 10 * kSecond;
   RelaxedAtomic job_queues_trust_close = 1;
-
-  // The next three options are the first value of BoundedCache::options.
   RelaxedAtomic maxmemory;
   RelaxedAtomic maxmemory_policy;  // an index into kEvictionPolicies
   std::string maxmemory_databases;
@@ -129,6 +129,7 @@ struct Settings {
   // The other fields are not options. They describe how the server was configured.
   std::string config_file;  // an absolute path, or empty
   GivenValues ignored;
+  std::set<std::string_view> given;   // the options that Setting::Set has set, even to the default
   std::vector<std::string> warnings;  // about values that were not taken as given
 };
 

@@ -33,6 +33,8 @@ Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_direct
       health(service.logger),
       waiters(service.memory, service.blocked_clients),
       keyspace_events(service.settings.keyspace_events),
+      stream_idmp_duration(service.settings.stream_idmp_duration),
+      stream_idmp_maxsize(service.settings.stream_idmp_maxsize),
       job_options(service.settings),
       cache(std::make_unique<BoundedCache>(*this)),
       db(service.environment.file_system(), directory, engine,

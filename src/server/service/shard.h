@@ -97,9 +97,10 @@ struct Shard : std::enable_shared_from_this<Shard> {
   Watches watches;
   Waiters waiters;
   BodySchedule body_schedule;
-  // The value of notify-keyspace-events, which Settings holds only for the start. In a cluster it
-  // is part of the replicated data.
+  // The values in force of notify-keyspace-events and the stream-idmp options.
   RelaxedAtomic keyspace_events;
+  RelaxedAtomic stream_idmp_duration;  // in seconds
+  RelaxedAtomic stream_idmp_maxsize;
   // It is 1 while the database has an index of expiry times (see key_events.h). Only the sequencer
   // changes it.
   RelaxedAtomic has_expiry_index;
@@ -109,7 +110,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   std::shared_ptr<const IndexCache> indexes;
   SharedJobOptions job_options;
   const std::unique_ptr<BoundedCache> cache;
-  StoredOptions stored_options{*this};  // sets `keyspace_events`, `job_options` and `cache`
+  StoredOptions stored_options{*this};  // sets the values in force, `job_options` and `cache`
   // Counts the changes of the shared state that this replica has made as the leader of the first
   // shard (see sharded/shared_state.h).
   RelaxedAtomic shared_changes;

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <iterator>
 #include <memory>
-#include <set>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -23,27 +22,60 @@
 namespace beachdb::service {
 namespace {
 
-constexpr std::string_view kStoredOptionNames[] = {
-    kEventsOption, "job-queues",       "job-queues-hold",    "job-queues-trust-close",
-    "maxmemory",   "maxmemory-policy", "maxmemory-databases"};
 // A follower reads the records again after each batch that has this prefix.
 static_assert(kStoredOptionPrefix.starts_with(kEventStatePrefix));
 
-bool NamesStoredOption(std::string_view word) {
-  return std::ranges::any_of(kStoredOptionNames,
-                             [word](std::string_view name) { return protocol::Is(word, name); });
+bool IsStoredOptionName(std::string_view name) {
+  return std::ranges::count(kStoredOptionNames, name) > 0;
 }
 
-std::string KeyOfStoredOption(std::string_view name) {
-  return name == kEventsOption ? std::string(kStoredOptionPrefix)
-                               : fmt::format("{}:{}", kStoredOptionPrefix, name);
+// Accepts every spelling that CONFIG SET accepts.
+bool NamesStoredOption(std::string_view word) {
+  const Result<const Setting*> setting = FindSetting(word);
+  return setting.ok() && IsStoredOption(**setting);
 }
 
 const Setting& SettingNamed(std::string_view name) { return *FindSetting(name).value(); }
 
+Status CheckClusterVersion(const Call& call, std::string_view name, std::string_view value) {
+  if (call.service.cluster == nullptr) return OkStatus();
+  // The status shows the version of the root, which rises a moment before that of a shard.
+  const bool root_has_receipts = call.service.shard().log.allows_receipts();
+  const auto needs = [name](std::uint32_t version) {
+    return InvalidArgument(
+        fmt::format("{} needs cluster version {}; upgrade all nodes", name, version));
+  };
+  if (name.starts_with("stream-idmp") &&
+      call.service.cluster->status()->version < cluster::kStoredFlagsVersion)
+    return needs(cluster::kStoredFlagsVersion);
+  if (name != kEventsOption && !call.shard().log.allows_receipts() && !root_has_receipts)
+    return needs(cluster::kReceiptsVersion);
+  if (name == kEventsOption && (ParseEventClasses(value).value_or(0) & kOverwriteEvents) != 0 &&
+      !root_has_receipts)
+    return InvalidArgument("the event classes o and c need cluster version 3; upgrade all nodes");
+  return OkStatus();
+}
+
+// A full disk accepts these small records, because eviction is a remedy for it, and because a
+// changed flag must not wait for free space.
+Status WriteOptionRecord(Call& call, std::string_view name, const std::string& value) {
+  RETURN_IF_ERROR(NoteSharedChange(call));
+  return call.Write(
+      {.key = KeyOfStoredOption(name), .value = value, .purpose = Change::Purpose::kRemoval});
+}
+
 }  // namespace
 
-bool IsStoredOption(const Setting& setting) { return NamesStoredOption(setting.name); }
+bool IsStoredOption(const Setting& setting) { return IsStoredOptionName(setting.name); }
+
+bool AffectsEviction(std::string_view name) {
+  return name.starts_with("maxmemory") || name == "job-queues";
+}
+
+std::string KeyOfStoredOption(std::string_view name) {
+  return name == kEventsOption ? std::string(kStoredOptionPrefix)
+                               : fmt::format("{}{}", kNamedOptionPrefix, name);
+}
 
 bool ConcernsStoredOptions(const CommandSpec& spec, Arguments args) {
   if (spec.name != "config" || args.size() < 3) return false;
@@ -55,6 +87,14 @@ bool ConcernsStoredOptions(const CommandSpec& spec, Arguments args) {
   return true;
 }
 
+bool SetsStoredOption(const CommandSpec& spec, Arguments args) {
+  if (spec.name != "config" || args.size() < 3 || !protocol::Is(args[1], "set")) return false;
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    if (NamesStoredOption(args[i])) return true;
+  }
+  return false;
+}
+
 Status WriteStoredOption(Call& call, const Setting& setting, const std::string& value) {
   if (!call.in_turn()) {
     std::size_t other = 2;
@@ -63,27 +103,30 @@ Status WriteStoredOption(Call& call, const Setting& setting, const std::string& 
         fmt::format("the cluster stores {} for all nodes, so set {} with a command of its own",
                     setting.name, EscapeBytes(call.args[other])));
   }
-  // The status shows the version of the root, which rises a moment before that of a shard.
-  if (setting.name != kEventsOption && !call.shard().log.allows_receipts() &&
-      !call.service.shard().log.allows_receipts()) {
-    return InvalidArgument(fmt::format("{} needs cluster version {}; upgrade all nodes",
-                                       setting.name, cluster::kReceiptsVersion));
+  RETURN_IF_ERROR(CheckClusterVersion(call, setting.name, value));
+  return WriteOptionRecord(call, setting.name, value);
+}
+
+Result<bool> UpdateStoredOptions(Call& call, const std::vector<OptionUpdate>& updates) {
+  const OptionMap stored =
+      OptionMapOf(call.shard().stored_options.ValuesFrom(StoredOptions::Source::kRecord));
+  for (const auto& [option, expected] : updates) {
+    if (!option.is_valid())
+      return InvalidArgument("the leader does not know this option or its value; upgrade it");
+    const auto found = stored.find(option.name);
+    if (found == stored.end() ? expected.has_value() : expected != found->second) return false;
   }
-  if (setting.name == kEventsOption &&
-      (ParseEventClasses(value).value_or(0) & kOverwriteEvents) != 0 &&
-      !call.service.shard().log.allows_receipts())
-    return InvalidArgument("the event classes o and c need cluster version 3; upgrade all nodes");
-  RETURN_IF_ERROR(NoteSharedChange(call));
-  // Eviction is a remedy for a full disk, so its options can still be stored then.
-  using enum Change::Purpose;
-  const bool evicts = std::string_view(setting.name).starts_with("maxmemory");
-  return call.Write({.key = KeyOfStoredOption(setting.name),
-                     .value = value,
-                     .purpose = evicts ? kRemoval : kNewData});
+  const BoundedCache::OptionChange change(*call.shard().cache);
+  for (const OptionUpdate& update : updates) {
+    const auto& [name, value] = update.option;
+    RETURN_IF_ERROR(WriteOptionRecord(call, name, value));
+    ApplyOptionRecord(call, KeyOfStoredOption(name), value);
+  }
+  return true;
 }
 
 void ApplyOptionRecord(const Call& call, std::string_view key, std::optional<std::string> value) {
-  constexpr auto kSource = StoredOptions::Source::kCluster;
+  constexpr auto kSource = StoredOptions::Source::kRecord;
   const auto* const name = std::ranges::find(kStoredOptionNames, key, KeyOfStoredOption);
   if (name == std::end(kStoredOptionNames)) return;
   const Setting& setting = SettingNamed(*name);
@@ -97,7 +140,7 @@ void ApplyOptionRecord(const Call& call, std::string_view key, std::optional<std
 
 bool OptionValue::is_valid() const {
   Settings tried;
-  return NamesStoredOption(name) && SettingNamed(name).Set(tried, value).ok();
+  return IsStoredOptionName(name) && SettingNamed(name).Set(tried, value).ok();
 }
 
 std::string StoredOptions::Get(const Setting& setting) const {
@@ -105,12 +148,17 @@ std::string StoredOptions::Get(const Setting& setting) const {
   return InForce(setting);
 }
 
-std::string StoredOptions::InForce(const Setting& setting) const {
-  for (const Source source : {Source::kCluster, Source::kNode}) {
+const std::string* StoredOptions::Find(const Setting& setting) const {
+  for (const Source source : {Source::kRecord, Source::kNode}) {
     const auto found = values_.find({source, &setting});
-    if (found != values_.end() && found->second) return *found->second;
+    if (found != values_.end() && found->second) return &*found->second;
   }
-  return setting.Get(shard_.service.settings);
+  return nullptr;
+}
+
+std::string StoredOptions::InForce(const Setting& setting) const {
+  const std::string* const value = Find(setting);
+  return value != nullptr ? *value : setting.Get(shard_.service.settings);
 }
 
 std::vector<OptionValue> StoredOptions::ValuesFrom(Source source) const {
@@ -127,32 +175,43 @@ std::optional<std::string> StoredOptions::Exchange(Source source, const Setting&
   MutexLock lock(mu_);
   std::optional<std::string>& held = values_[{source, &setting}];
   held.swap(value);
-  if (held != value) Apply(setting);
+  if (held != value) Apply();
   return value;
 }
 
 void StoredOptions::Merge(Source source, const std::vector<OptionValue>& values) {
   MutexLock lock(mu_);
   // All values change first, so that a policy is never in force without its databases.
-  std::vector<const Setting*> changed;
-  for (const auto& [name, value] : values) {
-    const Setting* const setting = &SettingNamed(name);
-    if (std::exchange(values_[{source, setting}], value) != value) changed.push_back(setting);
-  }
-  for (const Setting* const setting : changed) Apply(*setting);
+  bool has_changed = false;
+  for (const auto& [name, value] : values)
+    has_changed |= std::exchange(values_[{source, &SettingNamed(name)}], value) != value;
+  if (has_changed) Apply();
 }
 
-void StoredOptions::Apply(const Setting& changed) {
+OptionMap StoredOptions::flags() const {
+  MutexLock lock(mu_);
+  return flags_;
+}
+
+void StoredOptions::SetFlags(OptionMap flags) {
+  MutexLock lock(mu_);
+  flags_ = std::move(flags);
+}
+
+void StoredOptions::Apply() {
+  has_applied_ = true;
   Settings in_force;
+  bool has_only_own_flag = false;
   for (const std::string_view name : kStoredOptionNames) {
     const Setting& setting = SettingNamed(name);
     const Status parsed = setting.Set(in_force, InForce(setting));
     CHECK(parsed.ok());
+    has_only_own_flag |= AffectsEviction(name) && Find(setting) == nullptr;
   }
-  if (changed.name == kEventsOption) {
-    shard_.keyspace_events = in_force.keyspace_events;
-    return;
-  }
+  if (has_only_own_flag && shard_.service.cluster != nullptr) in_force.maxmemory = 0;
+  shard_.keyspace_events = in_force.keyspace_events;
+  shard_.stream_idmp_duration = in_force.stream_idmp_duration;
+  shard_.stream_idmp_maxsize = in_force.stream_idmp_maxsize;
   shard_.cache->SetOptions(EvictionOptions::Of(in_force));
   const JobOptions options = JobOptions::Of(in_force);
   shard_.job_options.Set(options);
@@ -160,40 +219,38 @@ void StoredOptions::Apply(const Setting& changed) {
 }
 
 Status StoredOptions::Load() {
-  const Service& service = shard_.service;
   const std::shared_ptr<Db> db = shard_.db.Current();
   Iterator record =
       db->NewIterator(ScanOptions{.fill_cache = false, .prefix = kStoredOptionPrefix});
-  std::set<std::string_view> absent(std::begin(kStoredOptionNames), std::end(kStoredOptionNames));
+  OptionMap stored;
   for (record.SeekToFirst(); record.Valid(); record.Next()) {
     const auto* const name = std::ranges::find(kStoredOptionNames, record.key(), KeyOfStoredOption);
     if (name == std::end(kStoredOptionNames)) continue;
-    absent.erase(*name);
-    const std::string value(record.value());
-    const Setting& setting = SettingNamed(*name);
-    if (service.cluster != nullptr && OptionValue{setting.name, value}.is_valid()) {
-      if (const std::string before = Get(setting); before != value) {
-        service.logger.Info(fmt::format("{} is '{}' instead of '{}', as stored by CONFIG SET",
-                                        *name, EscapeBytes(value), EscapeBytes(before)));
-      }
-      Exchange(Source::kCluster, setting, value);
-    } else if (setting.text == &Settings::maxmemory_databases && Get(setting).empty() &&
-               !value.empty() && OptionValue{setting.name, value}.is_valid()) {
-      // The default would expose the other databases to a policy in the server's configuration.
-      service.logger.Info(fmt::format("{} is '{}', as a cluster has stored it", *name, value));
-      Exchange(Source::kNode, setting, value);
-    } else if (value != Get(setting)) {
-      service.logger.Warning(
-          fmt::format("ignoring the value '{}' that a cluster has stored for {}, because {}; set "
-                      "the option again if it is still needed",
-                      EscapeBytes(value), *name,
-                      service.cluster != nullptr ? "it is invalid" : "this server is standalone"));
+    if (OptionValue{std::string(*name), std::string(record.value())}.is_valid()) {
+      stored.emplace(*name, record.value());
+    } else {
+      shard_.service.logger.Warning(
+          fmt::format("ignoring the stored value '{}' of {}, because it is invalid",
+                      EscapeBytes(record.value()), *name));
     }
   }
-  // Only the import of a shard deletes a record. The root's values have no records.
-  if (!record.status().ok() || !shard_.layout) return record.status();
-  for (const std::string_view name : absent)
-    Exchange(Source::kCluster, SettingNamed(name), std::nullopt);
+  RETURN_IF_ERROR(record.status());
+
+  MutexLock lock(mu_);
+  bool has_changed = !has_applied_;
+  for (const std::string_view name : kStoredOptionNames) {
+    const auto found = stored.find(name);
+    // Only the import of a shard deletes a record. A sharded root's values have no records.
+    if (found == stored.end() && !shard_.layout) continue;
+    const auto value = found == stored.end() ? std::nullopt : std::optional(found->second);
+    const auto before = std::exchange(values_[{Source::kRecord, &SettingNamed(name)}], value);
+    has_changed |= before != value;
+    if (before && value && before != value) {
+      shard_.service.logger.Info(fmt::format("the cluster has changed {} from '{}' to '{}'", name,
+                                             EscapeBytes(*before), EscapeBytes(*value)));
+    }
+  }
+  if (has_changed) Apply();
   return OkStatus();
 }
 

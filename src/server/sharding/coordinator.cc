@@ -25,7 +25,7 @@ using cluster::ReplicaReport;
 using cluster::ShardNumber;
 
 constexpr std::uint64_t kReportInterval = 100 * service::kMillisecond;
-constexpr auto kStoredByCluster = service::StoredOptions::Source::kCluster;
+constexpr auto kStoredByCluster = service::StoredOptions::Source::kRecord;
 
 // Answers an observer's read for a replica that this node has not opened. The observer would
 // otherwise wait until the read's deadline. It repeats its other requests by itself.

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "rdb_keys/stored_libraries.h"
 #include "search/catalog.h"
+#include "server_base/option_keys.h"
 #include "types/body_keys.h"
 #include "types/receipt.h"
 #include "types/transfer/contents.h"
@@ -14,7 +15,7 @@
 namespace beachdb::tools {
 
 Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
-  constexpr std::string_view kIndexStateKey = "\xff\xffni", kEventsOptionKey = "\xff\xffno";
+  constexpr std::string_view kIndexStateKey = "\xff\xffni";
   std::vector<ServerRange> ranges;
   const auto add_key = [&](std::string_view key) {
     ranges.push_back({std::string(key), std::string(key) + '\0'});
@@ -34,14 +35,18 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
   ASSIGN_OR_RETURN(const bool is_followed, records.Get(types::kFollowKey, value));
   if (is_followed) add_key(types::kFollowKey);
   ASSIGN_OR_RETURN(const bool has_index, records.Get(kIndexStateKey, value));
-  if (has_index && (value.empty() || value == "1")) {
+  const bool has_expiry_index = has_index && (value.empty() || value == "1");
+  if (has_expiry_index) {
     add_key(kIndexStateKey);
-    add_key(kEventsOptionKey);
     add_prefix("\xff\xffx");
     add_prefix("\xff\xffy");
   }
+  ASSIGN_OR_RETURN(const bool has_options,
+                   records.Get(std::string(kNamedOptionPrefix) + "maxmemory", value));
+  if (has_options || has_expiry_index) add_key(kStoredOptionPrefix);
   // The names of these records show by themselves that the server has written them.
-  add_prefix("\xff\xffno:job-queues");
+  for (const char* name : {"job-queues", "maxmemory", "stream-idmp"})
+    add_prefix(std::string(kNamedOptionPrefix) + name);
   add_prefix(types::kStagePrefix);
   ASSIGN_OR_RETURN(const bool has_functions, records.Get(rdb_keys::kLibraryIndexBegin, value));
   if (has_functions && value.empty()) add_prefix(rdb_keys::kLibraryIndexBegin);

@@ -109,6 +109,7 @@ ARCHIVE_TEST(ServerArchiveTest, TimeStampsShowNowhere) {
   {
     Iterator all = ServerDb(*this).NewIterator();
     all.SeekToLast();
+    while (all.Valid() && IsStoredOptionKey(all.key())) all.Prev();
     EXPECT_TRUE(all.Valid() && all.key() == "a");
   }
 

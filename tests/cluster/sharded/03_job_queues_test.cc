@@ -4,6 +4,7 @@
 
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/simulated/job_steps.h"
+#include "tests/cluster/simulated/option_steps.h"
 
 namespace beachdb::cluster_test {
 namespace {
@@ -64,7 +65,7 @@ SHARDED_TEST(ShardedJobQueuesTest, AReloadReachesPresentAndFutureReplicas) {
   Form(1);
   Shard();
   AwaitSettled();
-  ReloadJobQueues(*this, 0, "*q");
+  ReloadFlags(*this, 0, {{"job-queues", "*q"}});
   Split(2);
   AwaitSettled();
   ExpectReceiptsInAllShards(*this, 0);

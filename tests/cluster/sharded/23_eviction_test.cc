@@ -43,10 +43,11 @@ SHARDED_TEST(ShardedEvictionTest, ANewShardDoesNotEvictByTheOptionsFromBeforeARe
   ASSERT_TRUE(service::FindSetting("maxmemory-policy").value()->Set(settings, "allkeys-lru").ok());
   FormFixed();
   for (int i = 0; i < size(); ++i) {
-    ShardOf(i).stored_options.Merge(service::StoredOptions::Source::kNode,
-                                    {{"maxmemory-databases", "1"}});
+    ReloadFlags(
+        *this, i,
+        {{"maxmemory", "1"}, {"maxmemory-policy", "allkeys-lru"}, {"maxmemory-databases", "1"}});
   }
-  Pass(500);
+  ExpectOption(*this, "maxmemory-databases", "1");
   for (const ShardNumber shard : {10u, 11u})
     ASSERT_EQ(Ask(0, "SET " + KeyIn(shard, "k") + " v"), "OK");
   Split(5);
@@ -54,9 +55,9 @@ SHARDED_TEST(ShardedEvictionTest, ANewShardDoesNotEvictByTheOptionsFromBeforeARe
   EXPECT_EQ(Ask(0, "DBSIZE"), "2");
 }
 
-SHARDED_TEST(ShardedEvictionTest, TheStatusNamesTheOptionsThatDiffer) {
+SHARDED_TEST(ShardedEvictionTest, FlagsNeedAllNodesOnlyIfTheyDeleteMore) {
   FormFixed();
-  ExpectDifferentOptionsToBeReported(*this, kOutsider);
+  ExpectFlagsToNeedAllVotersOnlyIfTheyDeleteMore(*this, kOutsider);
 }
 
 SHARDED_TEST(ShardedEvictionTest, AFullCacheSurvivesTheStartOfSharding) {

@@ -81,38 +81,79 @@ CLUSTER_TEST(ClusterEvictionTest, StoredOptionsOverrideTheWiderOnesOfANewLeader)
                         std::to_string(user.CachedKeys(leader) * CacheUser::kKeyBytes)));
 }
 
-CLUSTER_TEST(ClusterEvictionTest, AStoredPolicyKeepsTheDatabasesOfTheLeaderThatStoredIt) {
-  node(AddNode()).settings.maxmemory_databases = "1";
-  Form(3);
-  ASSERT_EQ(Ask(0, "SET durable 1\nCONFIG SET maxmemory 1 maxmemory-policy allkeys-lru"), "OK, OK");
-  TransferTo(*this, 1);
-  Pass(2500);
-  EXPECT_EQ(Ask(1, "EXISTS durable"), "1");
+service::OptionMap EvictAllOf(const std::string& databases) {
+  service::OptionMap flags = {{"maxmemory", "1"}, {"maxmemory-policy", "allkeys-lru"}};
+  if (!databases.empty()) flags["maxmemory-databases"] = databases;
+  return flags;
 }
 
-CLUSTER_TEST(ClusterEvictionTest, TheStatusNamesTheOptionsThatDiffer) {
-  Form(3);
-  ExpectDifferentOptionsToBeReported(*this, 2);
+// Lets the node lead, and expects that it evicts from database 1 only, or not at all.
+void ExpectEvictionUnder(SimCluster& sim, int leader, bool evicts) {
+  sim.AwaitVoters(3);
+  if (sim.Leader() != leader) TransferTo(sim, leader);
+  ASSERT_EQ(sim.Ask(leader, "SET durable text\nSELECT 1\nSET cached text"), "OK, OK, OK");
+  sim.Pass(2500);
+  EXPECT_EQ(sim.Ask(leader, "EXISTS durable\nSELECT 1\nEXISTS cached"),
+            evicts ? "1, OK, 0" : "1, OK, 1");
 }
 
-CLUSTER_TEST(ClusterEvictionTest, TheOptionsOfAnOlderNodeAreNotCompared) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kShardsVersion;
+CLUSTER_TEST(ClusterEvictionTest, ALeaderWithoutTheFlagKeepsTheStoredDatabases) {
+  for (const char* databases : {"1", "1", ""}) SetFlags(*this, AddNode(), EvictAllOf(databases));
   Form(3);
-  for (const int i : {1, 2}) {
-    service::Settings& own = node(i).settings;
-    own.maxmemory = 1'000'000;
-    ASSERT_TRUE(service::FindSetting("maxmemory-policy").value()->Set(own, "allkeys-lru").ok());
-    node(i).version = cluster::kProtocolVersion;
-    Restart(i);
-    AwaitVoters(3);
-  }
-  Pass(2000);
-  for (int i = 0; i < 3; ++i)
-    EXPECT_THAT(Ask(i, "BEACH.CLUSTER STATUS"), testing::Not(HasSubstr("members have different")));
+  ExpectEvictionUnder(*this, 2, /*evicts=*/true);
+  SetFlags(*this, 1, EvictAllOf(""));
+  Restart(1);
+  ExpectEvictionUnder(*this, 1, /*evicts=*/true);
+}
 
-  ShardOf(2).stored_options.Merge(service::StoredOptions::Source::kNode, {{"job-queues", "rq"}});
+CLUSTER_TEST(ClusterEvictionTest, FlagsNeedAllVotersOnlyIfTheyDeleteMore) {
+  Form(3);
+  ExpectFlagsToNeedAllVotersOnlyIfTheyDeleteMore(*this, 2);
+}
+
+CLUSTER_TEST(ClusterEvictionTest, ANodeThatJoinsForgetsTheFlagsOfItsStandaloneStart) {
+  SetFlags(*this, AddNode(), EvictAllOf("1"));
+  AddNode();
+  service::Settings& last = node(AddNode()).settings;
+  last.cluster = service::kClusterOff;
+  SetFlags(*this, 2, EvictAllOf("1"));
+  Start(2);
+  Stop(2);
+  Start(0);
   Pass(1000);
-  EXPECT_THAT(Ask(1, "BEACH.CLUSTER STATUS"), HasSubstr("different values of job-queues ("));
+  last.cluster = service::kClusterJoin;
+  SetFlags(*this, 2, {});
+  for (const int i : {1, 2}) Start(i);
+  ExpectEvictionUnder(*this, 2, /*evicts=*/true);
+}
+
+CLUSTER_TEST(ClusterEvictionTest, AnUpgradeStoresOnlyTheDatabasesThatAllVotersName) {
+  for (const char* databases : {"1", "1", "2"}) {
+    const int i = AddNode();
+    node(i).version = cluster::kReceiptsVersion;
+    SetFlags(*this, i, EvictAllOf(databases));
+  }
+  Form(3);
+  EXPECT_THAT(Ask(0, "CONFIG SET stream-idmp-maxsize 7"), HasSubstr("needs cluster version 4"));
+  for (int i = 0; i < 3; ++i) {
+    node(i).version = cluster::kProtocolVersion;
+    Stop(i);
+  }
+  for (int i = 0; i < 3; ++i) Start(i);
+  ExpectEvictionUnder(*this, 0, /*evicts=*/false);
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"),
+              testing::AllOf(HasSubstr("Not healthy"), HasSubstr("name no common database")));
+  ReloadFlags(*this, 2, EvictAllOf(""));
+  ExpectEvictionUnder(*this, 2, /*evicts=*/true);
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), StartsWith("\"Healthy"));
+}
+
+CLUSTER_TEST(ClusterEvictionTest, APolicyThatIsSetDuringAnUpgradeKeepsTheDatabasesOfItsLeader) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kReceiptsVersion;
+  node(0).settings.maxmemory_databases = "1";
+  Form(3);
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru"), "OK");
+  ExpectEvictionUnder(*this, 1, /*evicts=*/true);
 }
 
 CLUSTER_TEST(ClusterEvictionTest, AServerThatHasLeftItsClusterKeepsTheStoredDatabases) {

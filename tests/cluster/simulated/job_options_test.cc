@@ -3,6 +3,7 @@
 
 #include "raft_store/offline.h"
 #include "tests/cluster/simulated/job_steps.h"
+#include "tests/cluster/simulated/option_steps.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 
@@ -22,7 +23,7 @@ CLUSTER_TEST(JobOptionsTest, StoredValuesSurviveAFailoverARestartAndAReload) {
   for (int i = 0; i < 3; ++i) Start(i);
   for (int i = 0; i < 3; ++i) {
     AwaitJobQueues(*this, i, "key:q");
-    ReloadJobQueues(*this, i, "huey");
+    ReloadFlags(*this, i, {{"job-queues", "rq"}});
     EXPECT_EQ(Ask(i, "CONFIG GET job-queues*"),
               R"(["job-queues" "key:q" "job-queues-hold" "1m" "job-queues-trust-close" "no"])");
     EXPECT_EQ(ShardOf(i).job_options.Get()->hold_seconds, 60u);
@@ -32,15 +33,20 @@ CLUSTER_TEST(JobOptionsTest, StoredValuesSurviveAFailoverARestartAndAReload) {
   for (int i = 0; i < 3; ++i) AwaitJobQueues(*this, i, "");
 }
 
-CLUSTER_TEST(JobOptionsTest, TheStatusReportsNodesThatDisagree) {
+CLUSTER_TEST(JobOptionsTest, ALeaderWithoutTheFlagsKeepsTheirFeatures) {
+  const service::OptionMap flags = {
+      {"job-queues", "key:q"}, {"notify-keyspace-events", "xE"}, {"stream-idmp-duration", "500"}};
+  for (int i = 0; i < 3; ++i) SetFlags(*this, AddNode(), flags);
   Form(3);
-  ReloadJobQueues(*this, 1, "huey");
-  Pass(1000);
-  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), HasSubstr("different job-queues"));
-  EXPECT_EQ(Ask(0, "CONFIG SET job-queues rq"), "OK");
-  Pass(1000);
-  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), testing::Not(HasSubstr("different job-queues")));
-  EXPECT_THAT(node(1).logged, HasSubstr("job-queues is 'rq' instead of 'huey'"));
+  Pass(500);
+  SetFlags(*this, 1, {});
+  Restart(1);
+  AwaitVoters(3);
+  TransferTo(*this, 1);
+  for (const auto& [name, value] : flags) ExpectOption(*this, name, value);
+  ExpectConfirmedPop(*this, Connect(Follower()), "q", 1);
+  EXPECT_THAT(Ask(0, "XADD s IDMP p 1 * f v\nXINFO STREAM s"), HasSubstr(R"("idmp-duration" 500)"));
+  EXPECT_THAT(node(1).logged, HasSubstr("job-queues is 'key:q' (the flag is not set)"));
 }
 
 CLUSTER_TEST(JobOptionsTest, ASnapshotBringsTheStoredValues) {
@@ -65,7 +71,7 @@ CLUSTER_TEST(JobOptionsTest, ARefusedOrLostChangeLeavesNoValue) {
   for (int i = 0; i < 3; ++i) AwaitJobQueues(*this, i, "");
 }
 
-CLUSTER_TEST(JobOptionsTest, AServerThatHasLeftItsClusterReportsTheValueThatItIgnores) {
+CLUSTER_TEST(JobOptionsTest, AServerThatHasLeftItsClusterKeepsItsValues) {
   Form(1);
   EXPECT_EQ(Ask(0, "CONFIG SET job-queues rq"), "OK");
   Stop(0);
@@ -74,8 +80,7 @@ CLUSTER_TEST(JobOptionsTest, AServerThatHasLeftItsClusterReportsTheValueThatItIg
   ASSERT_TRUE(cluster::Leave("/db", options).ok());
   node(0).settings.cluster = service::kClusterOff;
   Start(0);
-  EXPECT_EQ(Ask(0, "CONFIG GET job-queues"), R"(["job-queues" ""])");
-  EXPECT_THAT(node(0).logged, HasSubstr("ignoring the value 'rq'"));
+  EXPECT_EQ(Ask(0, "CONFIG GET job-queues"), R"(["job-queues" "rq"])");
 }
 
 }  // namespace

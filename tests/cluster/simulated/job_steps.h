@@ -32,10 +32,4 @@ inline void AwaitJobQueues(SimCluster& sim, int i, const std::string& value) {
                 [&] { return sim.ServiceOf(i).jobs.options.Get()->queues.text() == value; });
 }
 
-// Changes the node's own value of job-queues, as SIGHUP does.
-inline void ReloadJobQueues(SimCluster& sim, int i, const std::string& value) {
-  sim.ShardOf(i).stored_options.Exchange(service::StoredOptions::Source::kNode,
-                                         *service::FindSetting("job-queues").value(), value);
-}
-
 }  // namespace beachdb::cluster_test

@@ -41,7 +41,9 @@ check "a program's own keys are no receipts" "exported 2 records*" beach --db em
 
 for source in repository archive; do
   beach backup restore "$source" "from-$source" > /dev/null
-  start_beachd log --dir "from-$source" --job-queues-hold 1s
+  start_beachd log --dir "from-$source"
+  check "the restore keeps the stored options" "job-queues-hold 10m" ask CONFIG GET job-queues-hold
+  ask CONFIG SET job-queues-hold 1s > /dev/null
   await_line log 'returned the jobs of 2 unconfirmed receipts'
   check "the jobs return after a restore from the $source" "first second third" ask LRANGE q 0 -1
   stop_beachd

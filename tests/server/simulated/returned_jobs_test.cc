@@ -162,7 +162,7 @@ SIM_TEST(ReturnedJobsTest, AReturnActsLikeAPushEvenAfterTheOptionIsCleared) {
   UseJobQueues(*this);
   RespClient lost = Connect();
   lost.Ask("RPUSH q a b\nLPOP q 2");
-  settings.job_queues = "";
+  Ask(R"(CONFIG SET job-queues "")");
   CutPower();
   RespClient watcher = Connect();
   RespClient subscriber = Connect();

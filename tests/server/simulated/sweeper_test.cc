@@ -165,7 +165,6 @@ SIM_TEST(KeyEventsTest, AnExpiryIsAnnouncedBeforeTheKeyIsWrittenAgainAndAfterARe
   Ask("SET k 2 PX 500");
   Pass(2);
   EXPECT_EQ(TakeKeyEvents(subscriber), "new k, set k, expired k, new k, set k");
-  settings.keyspace_events = shard().keyspace_events;  // A restart forgets CONFIG SET.
   CutPower();
   RespClient again = Connect();
   again.Ask("PSUBSCRIBE __keyevent*");

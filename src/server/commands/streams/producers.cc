@@ -70,7 +70,7 @@ Status ParseProducerSetting(const Call& call, std::size_t i, std::string_view op
 
 types::ProducerSettings ProducerSettingsOf(const Call& call, const types::Stream& stream) {
   if (stream.producers()) return stream.producers()->settings;
-  return {call.service.settings.stream_idmp_duration, call.service.settings.stream_idmp_maxsize};
+  return {call.shard().stream_idmp_duration, call.shard().stream_idmp_maxsize};
 }
 
 Result<bool> IdempotentAdd::Take(OptionParser& options) {

@@ -39,7 +39,8 @@ void PeerTable::SendReport(NodeId to, NodeReport report, const ClockReport& cloc
   // A node of version 1 would call the cluster unhealthy if it saw another version, and a rolling
   // upgrade waits for a healthy status.
   report.protocol_version = std::min(report.protocol_version, peers_[to].version);
-  if (report.protocol_version < ReportedOption::kVersion) report.options.clear();
+  // A node of version 3 would take the flags for the values in force, and compare them.
+  if (report.protocol_version < kStoredFlagsVersion) report.options.clear();
   if (report.protocol_version < 2) return Send(to, report);
   NodeHealth health = *std::exchange(report.health, std::nullopt);
   Send(to,

@@ -14,51 +14,27 @@
 #include "base/try.h"
 #include "replication/shards/replica_pools.h"
 #include "server_base/codec.h"
-#include "service/eviction/bounded_cache.h"
-#include "service/keyspace.h"
 #include "service/notify/tracking.h"
 
 namespace beachdb::cluster {
 namespace {
 
-// Hashes the options on which all members must agree. Release 0.4.0 does not know job-queues.
-std::uint64_t ConfigDigestOf(const service::Service& service) {
+// Hashes the options on which all members must agree. Only release 0.5.0 includes job-queues.
+std::uint64_t ConfigDigestOf(const service::Service& service, std::uint32_t cluster_version) {
   std::string options =
       Encode(service.users.digest(), std::uint64_t{service.settings.max_value_size},
              std::uint64_t{service.settings.max_request_size});
-  if (service.jobs.options.is_on() && service.shard().log.allows_receipts()) {
+  if (service.jobs.options.is_on() && cluster_version == kReceiptsVersion) {
     const auto jobs = service.jobs.options.Get();
     options += Encode(jobs->queues.patterns(), jobs->hold_seconds, jobs->trusts_close);
   }
   return crc32c::Value(options);
 }
 
-std::string EvictedDatabasesText(const service::EvictionOptions& cache) {
-  std::string text;
-  bool has_all = true;
-  for (int database = 0; database < service::kDatabases; ++database) {
-    has_all = has_all && cache.HasDatabase(database);
-    if (cache.HasDatabase(database)) text += fmt::format("{}{}", text.empty() ? "" : ",", database);
-  }
-  return has_all ? "" : text;
-}
-
-// Returns the other options on which all members must agree. They stay out of the digest, because
-// release 0.4.0 does not know them.
-std::vector<ReportedOption> ReportedOptionsOf(const service::Service& service) {
-  const service::Settings& settings = service.settings;
-  const auto cache = service.shard().cache->options();
-  std::vector<ReportedOption> options = {
-      {"maxmemory-policy", cache->policy},
-      {"maxmemory-databases", EvictedDatabasesText(*cache)},
-      {"stream-idmp-duration", std::to_string(std::uint64_t{settings.stream_idmp_duration})},
-      {"stream-idmp-maxsize", std::to_string(std::uint64_t{settings.stream_idmp_maxsize})}};
-  if (cache->order != service::EvictionOrder::kNone)
-    options.push_back({"maxmemory", std::to_string(cache->max_bytes)});
-  // Eviction spares the queues even before the digest covers them.
-  if (cache->is_on() && !service.shard().log.allows_receipts())
-    options.push_back({"job-queues", cache->exempt.text()});
-  return options;
+std::vector<ReportedOption> ReportedFlagsOf(const service::Shard& shard) {
+  std::vector<ReportedOption> flags;
+  for (const auto& [name, value] : shard.stored_options.flags()) flags.push_back({name, value});
+  return flags;
 }
 
 }  // namespace
@@ -354,7 +330,7 @@ NodeReport RaftLoop::Report() const {
           .leader = group.state().leader,
           .last_index = group.log().last_index(),
           .applied_index = applied,
-          .config_digest = ConfigDigestOf(service),
+          .config_digest = ConfigDigestOf(service, group.members().version),
           .low_on_space = shared.loop.low_on_space,
           .diverged = shared.loop.diverged,
           .stopping = shared.handing_over,
@@ -363,8 +339,7 @@ NodeReport RaftLoop::Report() const {
           .comparing = comparing > checksum.index,
           .checksum = checksum,
           .health = health_,
-          .options = context_.shard.number == kRootShard ? ReportedOptionsOf(service)
-                                                         : std::vector<ReportedOption>()};
+          .options = ReportedFlagsOf(context_.shard)};
 }
 
 void RaftLoop::CheckChecksums() {

@@ -16,9 +16,9 @@
 namespace beachdb::cluster {
 namespace {
 
-// SIGHUP changes only the root's options. A replica copies them regularly, and before its first
-// turn, because the options of the process's start may evict more.
-void AdoptReloadedOptions(service::Shard& replica) {
+// Only the root learns the values of the options that have no record yet. A replica copies them
+// regularly, and before its first turn.
+void AdoptUnstoredOptions(service::Shard& replica) {
   constexpr auto kNode = service::StoredOptions::Source::kNode;
   replica.stored_options.Merge(kNode, replica.service.shard().stored_options.ValuesFrom(kNode));
 }
@@ -53,7 +53,7 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
     if (content.seal && !is_sealed_) OnSeal();
   });
   if (std::exchange(reloads_state_, false)) {
-    if (has_observers_) AdoptReloadedOptions(shard_);
+    if (has_observers_) AdoptUnstoredOptions(shard_);
     if (const Status loaded = service::LoadKeyEventState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
     if (const Status loaded = shard_.stored_options.Load(); !loaded.ok())
@@ -116,7 +116,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   runnable_.RemoveAbandoned();
   client_.Sweep(leadership_.leader != context_.id ? leadership_.leader : 0);
   NoteSpace();
-  if (has_observers_) AdoptReloadedOptions(shard_);
+  if (has_observers_) AdoptUnstoredOptions(shard_);
 }
 
 void ReplicatedSequencer::SetLeadership(Leadership leadership) {

@@ -268,7 +268,8 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   Route route = answered_here ? Route::kRead : spec->route;
   if (!answered_here && spec->timeout == Timeout::kBlockOption && spec->WaitMs(args))
     route = Route::kWrite;
-  if (route == Route::kSession && service_.cluster != nullptr && ConcernsStoredOptions(*spec, args))
+  if (route == Route::kSession && (service_.cluster != nullptr ? ConcernsStoredOptions(*spec, args)
+                                                               : SetsStoredOption(*spec, args)))
     route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
   if (route == Route::kMaintenance && AsksForClusterStatus(*spec, args)) route = Route::kSession;

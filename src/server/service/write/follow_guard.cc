@@ -21,7 +21,7 @@ bool IsRefusedDuringMigration(const CommandSpec& spec, Arguments args) {
   }
   return spec.writes() && !spec.has(kScripting) && !spec.is(Special::kExec) &&
          spec.name != "publish" && spec.name != "spublish" && spec.name != "beach.sweep" &&
-         spec.name != "beach.confirm" && spec.name != "beach.follow";
+         spec.name != "beach.confirm" && spec.name != "beach.follow" && spec.name != "beach.shared";
 }
 
 }  // namespace
