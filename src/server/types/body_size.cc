@@ -1,23 +1,63 @@
 #include "types/body_size.h"
 
 #include <algorithm>
+#include <cmath>
+#include <numbers>
+#include <span>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/try.h"
 #include "types/bloom/bloom_filter.h"
 #include "types/list/list_body.h"
 #include "types/member_records.h"
+#include "types/packed_size.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
 
 namespace beachdb::types {
 namespace {
 
+enum class SizeKind : std::uint8_t { kStored, kPacked };
+
 struct SizeSample {
-  // Counts one element, and returns whether more are wanted.
-  bool Add(std::uint64_t element_bytes) {
-    bytes += kPartPrefixSize + sizeof(std::uint64_t) + element_bytes;
+  // Each of the next four functions counts one element, and returns whether more are wanted.
+  bool Add(std::string_view element) { return Count(SizeOf(element)); }
+  bool AddField(std::string_view name, std::string_view value) {
+    return Count(SizeOf(name) + SizeOf(value));
+  }
+  bool AddScored(std::string_view member, double score) {
+    return Count(SizeOf(member) +
+                 (kind == SizeKind::kPacked ? PackedScoreSize(score) : kScoreSize));
+  }
+  bool AddEntry(std::span<const std::string_view> fields) {
+    // In Redis, the flags, the two parts of the ID and the number of items take two bytes each.
+    constexpr std::uint64_t kPackedHeaderBytes = 8;
+    std::uint64_t entry_bytes = kind == SizeKind::kPacked ? kPackedHeaderBytes : 0;
+    for (std::size_t i = 0; i < fields.size(); ++i) {
+      const std::uint64_t size = SizeOf(fields[i]);
+      if (kind == SizeKind::kStored || i % 2 == 1) {
+        entry_bytes += size;
+        continue;
+      }
+      // A name that the sample has only once stands for the names that it has missed.
+      const std::uint64_t uses = ++uses_of_names[Hash64(fields[i])];
+      if (uses == 1) bytes += size;
+      if (uses != 2) continue;
+      bytes -= size;
+      shared_bytes += size;
+    }
+    return Count(entry_bytes);
+  }
+
+  std::uint64_t SizeOf(std::string_view text) const {
+    return kind == SizeKind::kPacked ? PackedStringSize(type, text) : text.size();
+  }
+  bool Count(std::uint64_t element_bytes) {
+    bytes += element_bytes;
+    if (kind == SizeKind::kStored) bytes += kPartPrefixSize + sizeof(std::uint64_t);
     return ++taken < wanted;
   }
   // Divides [0, length) into equal parts, and returns a position in part i. The offsets within the
@@ -30,15 +70,19 @@ struct SizeSample {
            Random(seed * parts + i).Uniform(std::max<std::uint64_t>(start(i + 1) - start(i), 1));
   }
 
+  SizeKind kind;
+  Type type;
   std::uint64_t seed = 0;  // Collections of the same shape must not all miss the same elements.
   std::uint64_t wanted = 0;
   std::uint64_t taken = 0;
   std::uint64_t bytes = 0;
+  std::uint64_t shared_bytes = 0;  // They do not grow with the number of elements.
+  std::unordered_map<std::uint64_t, std::uint64_t> uses_of_names = {};  // by their hashes
 };
 
 Status SampleListSizes(const Collection& list, SizeSample& sample) {
   const std::uint64_t count = list.metadata.count;
-  const ListVisitor add = [&](std::string_view element) { return sample.Add(element.size()); };
+  const ListVisitor add = [&](std::string_view element) { return sample.Add(element); };
   if (sample.wanted == count) return list_body::Visit(list, {0, count}, ListEnd::kLeft, add);
   for (std::uint64_t i = 0; i < sample.wanted; ++i) {
     const std::uint64_t position = sample.Position(i, sample.wanted, count);
@@ -59,9 +103,7 @@ Status SampleStreamSizes(const Collection& collection, SizeSample& sample) {
   bool skips = false;
   const StreamEntryVisitor add = [&](const StreamEntry& entry) {
     if (std::exchange(skips, false)) return true;
-    std::uint64_t bytes = 0;
-    for (const std::string_view field : entry.fields) bytes += field.size();
-    return sample.Add(bytes) && sample.taken < run_end;
+    return sample.AddEntry(entry.fields) && sample.taken < run_end;
   };
   if (sample.wanted == stream.size()) return stream.Visit({}, ScanOrder::kForward, add);
   const StreamId first = stream.first_id();
@@ -85,31 +127,56 @@ Status SampleMemberSizes(Collection collection, SizeSample& sample) {
   if (collection.metadata.type == Type::kSortedSet && collection.metadata.has(kDeferredRemoval) &&
       sample.wanted == collection.metadata.count) {
     return SortedSet(collection).Visit([&](std::string_view member, double score) {
-      return sample.Add(member.size() + sizeof score);
+      return sample.AddScored(member, score);
     });
   }
   return VisitMembers(collection, [&](std::string_view name, std::string_view value) {
-    return sample.Add(name.size() + value.size());
+    return sample.type == Type::kSortedSet && value.size() == kScoreSize
+               ? sample.AddScored(name, ScoreOfSortKey(value))
+               : sample.AddField(name, value);
   });
 }
 
-}  // namespace
+// Returns the size of a filter without blocks, as Redis has it, for the same error rates.
+std::uint64_t ClassicBloomBytes(const BloomLayout& layout) {
+  constexpr double kSquaredLn2 = std::numbers::ln2 * std::numbers::ln2;
+  double bits = 0;
+  for (const SubFilter& filter : layout.sub_filters())
+    bits -= static_cast<double>(filter.capacity) * std::log(filter.error_rate) / kSquaredLn2;
+  return static_cast<std::uint64_t>(bits / 8);
+}
 
-Result<std::uint64_t> EstimateBodySize(const Collection& collection, std::uint64_t samples) {
+Result<std::uint64_t> EstimateSizeOfKind(SizeKind kind, const Collection& collection,
+                                         std::uint64_t samples) {
   const Type type = collection.metadata.type;
   const std::uint64_t count = collection.metadata.count;
   if (!collection.has_body() || count == 0) return std::uint64_t{0};
   if (type == Type::kString || type == Type::kJson) return count;
   if (type == Type::kBloom) {
     ASSIGN_OR_RETURN(const BloomFilter filter, BloomFilter::Open(collection));
-    return filter.layout().EstimateStoredBytes();
+    const std::uint64_t stored = filter.layout().EstimateStoredBytes();
+    return kind == SizeKind::kStored ? stored
+                                     : std::min(stored, ClassicBloomBytes(filter.layout()));
   }
-  SizeSample sample{.seed = collection.metadata.id, .wanted = std::min(samples, count)};
+  SizeSample sample{.kind = kind,
+                    .type = type,
+                    .seed = collection.metadata.id,
+                    .wanted = std::min(samples, count)};
   RETURN_IF_ERROR(type == Type::kList     ? SampleListSizes(collection, sample)
                   : type == Type::kStream ? SampleStreamSizes(collection, sample)
                                           : SampleMemberSizes(collection, sample));
   const std::uint64_t taken = std::max<std::uint64_t>(sample.taken, 1);
-  return sample.bytes / taken * count + sample.bytes % taken * count / taken;
+  return sample.shared_bytes + sample.bytes / taken * count + sample.bytes % taken * count / taken;
+}
+
+}  // namespace
+
+Result<std::uint64_t> EstimateBodySize(const Collection& collection, std::uint64_t samples) {
+  return EstimateSizeOfKind(SizeKind::kStored, collection, samples);
+}
+
+Result<std::uint64_t> EstimatePackedBodySize(const Collection& collection, std::uint64_t samples) {
+  return EstimateSizeOfKind(SizeKind::kPacked, collection, samples);
 }
 
 }  // namespace beachdb::types

@@ -21,4 +21,9 @@ inline constexpr std::uint64_t kDefaultSizeSamples = 16;
 Result<std::uint64_t> EstimateBodySize(const Collection& collection,
                                        std::uint64_t samples = kDefaultSizeSamples);
 
+// Works like EstimateBodySize, but gives the elements the sizes of packed_size.h. A field name that
+// several entries of a stream have counts once. The result never exceeds that of EstimateBodySize.
+Result<std::uint64_t> EstimatePackedBodySize(const Collection& collection,
+                                             std::uint64_t samples = kDefaultSizeSamples);
+
 }  // namespace beachdb::types
