@@ -22,7 +22,7 @@ ENVIRONMENT = """environment:
   REDIS            redis-server (the one that `make bench-eviction` installs into build)
   DIR              the folder for the data (build)"""
 VALUE_BYTES = 1024
-KEY_OVERHEAD_BYTES = 64  # Each key counts with this size, besides its name and its value.
+KEY_OVERHEAD_BYTES = 24  # Each key counts with this size, besides its name and its value.
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class EvictionSetup:
         return self.mb * 2**20
 
     def beachd_command(self, policy: str, limit: int) -> list[str]:
-        eviction = ["--maxmemory-policy", policy, "--maxmemory", str(limit)]
+        eviction = ["--maxmemory-policy", policy, "--maxmemory", str(limit), "--maxmemory-databases", "0"]
         return [self.beachd, "--http-port", "off", *eviction, *self.beachd_options]
 
     @contextmanager

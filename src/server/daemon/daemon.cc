@@ -32,7 +32,6 @@
 #include "service/auth/access_directives.h"
 #include "service/directives/directive_table.h"
 #include "service/errors.h"
-#include "service/eviction/eviction_options.h"
 #include "service/time_units.h"
 #include "text/encodings.h"
 
@@ -307,8 +306,6 @@ Result<int> RunInvocation(std::string_view program, const std::vector<std::strin
       std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
     for (const std::string& warning : ConfigWarnings(settings, limits))
       std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
-    if (const auto warning = service::EvictionOptions::Of(settings).Warning())
-      std::fprintf(stderr, "beachd: warning: %s\n", warning->c_str());
     if (const std::string line = DescribeIgnoredDirectives(settings); !line.empty())
       std::fprintf(stderr, "beachd: %s\n", line.c_str());
     return Print(SettingsAsToml(settings));

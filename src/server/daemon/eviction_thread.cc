@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "eviction/evictor.h"
 #include "protocol/reply_size.h"
+#include "reports/spared_data.h"
 #include "service/service.h"
 #include "service/time_units.h"
 
@@ -44,9 +45,9 @@ void EvictionThread::Step() {
   constexpr std::uint64_t kRetryPause = 100 * service::kMillisecond;
   constexpr std::uint64_t kErrorInterval = 600 * service::kSecond;
   is_woken_ = false;
-  if (!shard_.layout) WarnOfOptions();
   service::BoundedCache& cache = *shard_.cache;
   const std::uint64_t now = shard_.service.clock.MonotonicNanos();
+  if (!shard_.layout) WarnOfSparedData(now);
   if (now < retry_at_ && cache.is_on()) return;
   const Result<bool> has_more = evictor_->Step();
   if (has_more.ok()) {
@@ -76,10 +77,15 @@ void EvictionThread::SendTicket(std::string ticket) {
   submit_(PipelineOf({{"beach.sweep", "evict", std::move(ticket)}}, shard_, on_end));
 }
 
-void EvictionThread::WarnOfOptions() {
-  const std::optional<std::string> warning = shard_.cache->options()->Warning();
-  if (std::exchange(logged_warning_, warning) != warning && warning)
-    shard_.service.logger.Warning(*warning);
+// The pause after a warning keeps a size near the limit from flooding the log.
+void EvictionThread::WarnOfSparedData(std::uint64_t now) {
+  constexpr std::uint64_t kPauseAfterWarning = 600 * service::kSecond;
+  if (now < next_report_at_) return;
+  const std::optional<service::SparedDataReport> report = service::ReportSparedData(shard_.service);
+  const auto is_problem = report ? std::optional(report->is_problem) : std::nullopt;
+  const bool is_news = std::exchange(logged_problem_, is_problem) != is_problem && report;
+  next_report_at_ = now + (is_news ? kPauseAfterWarning : service::kSecond);
+  if (is_news) shard_.service.logger.Warning(report->text);
 }
 
 }  // namespace beachdb::server

@@ -37,7 +37,7 @@ class EvictionThread {
   void Wake();
   void Step();
   void SendTicket(std::string ticket);
-  void WarnOfOptions();
+  void WarnOfSparedData(std::uint64_t now);
 
   service::Shard& shard_;
   const CommandSender::Submit submit_;
@@ -47,7 +47,8 @@ class EvictionThread {
   const std::unique_ptr<eviction::Evictor> evictor_;
   std::uint64_t retry_at_ = 0;
   std::uint64_t next_error_at_ = 0;
-  std::optional<std::string> logged_warning_;
+  std::uint64_t next_report_at_ = 0;
+  std::optional<bool> logged_problem_;  // whether the latest logged report was a problem
 
   cluster::TaskThread thread_;  // It comes last, so that it stops first.
 };

@@ -6,11 +6,14 @@
 
 namespace beachdb::eviction {
 
-void CacheMeter::Apply(std::span<const service::CacheWrite> writes, std::uint64_t now_ms) {
-  for (const auto& [key, range_end] : writes) {
+void CacheMeter::Apply(std::span<const service::CacheWrite> writes, const KeyScope& scope,
+                       std::uint64_t now_ms) {
+  for (const auto& [key, range_end, treatment, is_collection] : writes) {
     if (!range_end.empty()) {
       if (!sample_.RemoveRange(key.name, range_end)) has_lost_track_ = true;
-    } else if (key.body_elements) {
+    } else if (treatment != scope.treatment) {
+      sample_.Remove(key.name);
+    } else if (key.body_elements || (is_collection && scope.IsIndexed(key.name))) {
       sample_.Rescale(key);
       const auto [changed, is_new] = changed_bodies_.try_emplace(key.name);
       if (is_new) name_bytes_ += key.name.size();

@@ -1,9 +1,9 @@
-// Measures the size of a shard's cache. One pass fills a sample of the keys, and the committed
-// writes keep it current. A write may be older than a state that the meter has read, but the newer
-// write then follows it.
+// Measures the keys of one KeyScope, such as a shard's cache. One pass fills a sample of the keys,
+// and the committed writes keep it current. A write may be older than a state that the meter has
+// read, but the newer write then follows it.
 //
-// A write does not reveal the size of a body, so the meter reads such collections again.
-// Thread safety: none.
+// A write does not reveal the size of a body or of index records, so the meter reads such
+// collections again. Thread safety: none.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,8 @@ class CacheMeter {
  public:
   CacheMeter(Pass pass, std::uint64_t seed) : pass_(std::move(pass)), sample_(seed) {}
 
-  void Apply(std::span<const service::CacheWrite> writes, std::uint64_t now_ms);
+  void Apply(std::span<const service::CacheWrite> writes, const KeyScope& scope,
+             std::uint64_t now_ms);
   // These functions each do one step of their work.
   Status ContinuePass(CacheReader& reader);
   Status MeasureChangedBodies(CacheReader& reader);

@@ -1,11 +1,16 @@
 #include "eviction/evictor.h"
 
+#include <algorithm>
+#include <memory>
+
 #include "base/try.h"
 #include "service/eviction/cache_shares.h"
 #include "service/service.h"
 
 namespace beachdb::eviction {
 namespace {
+
+using enum service::KeyTreatment;
 
 // Writers that have used up their credit may add this fraction of the cache during each pass. A
 // pass evicts twice as much, so the cache shrinks, and no writer waits for a whole pass.
@@ -17,6 +22,22 @@ bool Evictor::leads() const { return !shard_.sealed && (shard_.group == nullptr 
 
 std::uint64_t Evictor::limit() const {
   return shard_.service.cache_shares->LimitOf(shard_.number, basis_.options->max_bytes);
+}
+
+KeyScope Evictor::ScopeOf(service::KeyTreatment treatment) const {
+  return {*basis_.options, measurement_->indexes, treatment};
+}
+
+CacheMeter Evictor::NewMeter() const {
+  return {Pass(shard_, *basis_.options), shard_.service.environment.Seed()};
+}
+
+Status Evictor::BeginMeasurement() {
+  const std::shared_ptr<Db> db = shard_.db.Current();
+  types::SnapshotRecords records(*db);
+  ASSIGN_OR_RETURN(std::vector<search::Index> indexes, search::ListIndexes(records, std::nullopt));
+  measurement_.emplace(Measurement{std::move(indexes), NewMeter(), VictimFinder(shard_)});
+  return OkStatus();
 }
 
 void Evictor::NoteExcess(bool is_too_large) {
@@ -35,26 +56,31 @@ Result<bool> Evictor::Step() {
   if (!leads() || !cache_.is_on()) {
     measurement_.reset();
     NoteExcess(/*is_too_large=*/false);
-    if (leads()) shard_.service.cache_shares->NoteSize(shard_.number, 0);
+    if (leads()) {
+      shard_.service.cache_shares->NoteSize(shard_.number, 0);
+      shard_.service.cache_shares->NoteSpared(shard_.number, 0);
+    }
     cache_.ReleaseWriters();
     return false;
   }
   if (!outcome) return false;
   RETURN_IF_ERROR(*outcome);
   if (measurement_ && measurement_->meter.is_full()) {
-    RETURN_IF_ERROR(MeasureChangedBodies(measurement_->meter));
+    RETURN_IF_ERROR(MeasureChangedBodies(measurement_->meter, ScopeOf(kEvictable)));
     return true;
   }
 
   CatchUp();
-  if (!measurement_) {
-    measurement_.emplace(Measurement{
-        {Pass(shard_, *basis_.options), shard_.service.environment.Seed()}, VictimFinder(shard_)});
-  }
+  if (!measurement_) RETURN_IF_ERROR(BeginMeasurement());
   CacheMeter& meter = measurement_->meter;
-  RETURN_IF_ERROR(MeasureChangedBodies(meter));
-  if (meter.is_complete()) return Evict(*measurement_);
-  CacheReader reader(shard_, *basis_.options);
+  RETURN_IF_ERROR(MeasureChangedBodies(meter, ScopeOf(kEvictable)));
+  if (meter.is_complete()) {
+    ASSIGN_OR_RETURN(const bool evicts_more, Evict(*measurement_));
+    if (!measurement_) return evicts_more;
+    ASSIGN_OR_RETURN(const bool measures_more, MeasureSparedKeys(measurement_->spared));
+    return evicts_more || measures_more;
+  }
+  CacheReader reader(shard_, ScopeOf(kEvictable));
   RETURN_IF_ERROR(meter.ContinuePass(reader));
   cache_.Grant({.limit = limit(), .earned_bytes = reader.bytes_read() / kScannedPerWritten});
   return true;
@@ -64,14 +90,39 @@ void Evictor::CatchUp() {
   const service::BoundedCache::Update update = cache_.TakeUpdate();
   if (std::exchange(basis_, update.basis).epoch != update.basis.epoch) measurement_.reset();
   if (!measurement_) return;
-  measurement_->meter.Apply(update.writes, shard_.log.EstimatedMs());
+  const std::uint64_t now_ms = shard_.log.EstimatedMs();
+  if (std::optional<CacheMeter>& spared = measurement_->spared) {
+    spared->Apply(update.writes, ScopeOf(kSpared), now_ms);
+    if (spared->is_full() || !spared->IsAccurateFor(limit())) spared.reset();
+  }
+  measurement_->meter.Apply(update.writes, ScopeOf(kEvictable), now_ms);
   if (!measurement_->meter.IsAccurateFor(limit())) measurement_.reset();
 }
 
-Status Evictor::MeasureChangedBodies(CacheMeter& meter) const {
+Status Evictor::MeasureChangedBodies(CacheMeter& meter, const KeyScope& scope) const {
   if (meter.unmeasured_bytes() == 0) return OkStatus();
-  CacheReader reader(shard_, *basis_.options);
+  CacheReader reader(shard_, scope);
   return meter.MeasureChangedBodies(reader);
+}
+
+Result<bool> Evictor::MeasureSparedKeys(std::optional<CacheMeter>& meter) const {
+  service::CacheShares& shares = *shard_.service.cache_shares;
+  if (!basis_.options->spares()) {
+    shares.NoteSpared(shard_.number, 0);
+    return false;
+  }
+  if (!meter) meter.emplace(NewMeter());
+  RETURN_IF_ERROR(MeasureChangedBodies(*meter, ScopeOf(kSpared)));
+  if (meter->is_complete()) {
+    shares.NoteSpared(shard_.number, meter->sample().bytes());
+    return meter->unmeasured_bytes() > limit() / 32;
+  }
+  CacheReader reader(shard_, ScopeOf(kSpared));
+  RETURN_IF_ERROR(meter->ContinuePass(reader));
+  // A flood of collections can restart the pass again and again, and must be reported all the same.
+  shares.NoteSpared(shard_.number,
+                    std::max(meter->sample().bytes(), shares.SparedOf(shard_.number)));
+  return true;
 }
 
 Result<bool> Evictor::Evict(Measurement& measurement) {
@@ -81,7 +132,7 @@ Result<bool> Evictor::Evict(Measurement& measurement) {
   service::BoundedCache::Progress progress{limit(), size + meter.unmeasured_bytes()};
   const std::uint64_t batch = service::BoundedCache::BatchBytes(progress.limit);
   NoteExcess(size > progress.limit);
-  if (shard_.is_following != 0) {
+  if (cache_.is_suspended()) {
     cache_.ReleaseWriters();
     return false;
   }
@@ -97,7 +148,7 @@ Result<bool> Evictor::Evict(Measurement& measurement) {
   for (const KeySample::Entry* const entry : oversized) claimed -= entry->key.bytes;
   shard_.service.cache_shares->NoteSize(shard_.number, claimed);
   ASSIGN_OR_RETURN(VictimFinder::Findings findings,
-                   measurement.finder.Step(*basis_.options, meter.sample(), oversized,
+                   measurement.finder.Step(ScopeOf(kEvictable), meter.sample(), oversized,
                                            size - progress.limit + batch));
   const bool has_victims = !findings.victims.empty();
   if (has_victims) {

@@ -63,6 +63,12 @@ void KeySample::Set(const service::CachedKey& key) {
   while (entries_.size() > kEntriesMax) DoubleUnit();
 }
 
+void KeySample::Remove(std::string_view name) {
+  if (entries_.empty()) return;
+  const auto found = positions_.find(service::AccessTable::HashOf(name));
+  if (found != positions_.end()) RemoveAt(found->second);
+}
+
 void KeySample::Rescale(service::CachedKey key) {
   const auto found = positions_.find(service::AccessTable::HashOf(key.name));
   if (found == positions_.end()) return;

@@ -37,8 +37,9 @@ class KeySample {
 
   // Notes the present state of a key. A size of 0 removes it.
   void Set(const service::CachedKey& key);
-  // Notes a write to a collection with a body, whose new size is not known yet. The old size stays,
-  // but shrinks with the number of elements.
+  void Remove(std::string_view name);
+  // Notes a write to a collection whose new size is not known yet. The old size stays, but shrinks
+  // with the number of elements in the body.
   void Rescale(service::CachedKey key);
   // Removes the keys in [from, to). Returns false if a name is cut off too early to decide.
   bool RemoveRange(std::string_view from, std::string_view to);

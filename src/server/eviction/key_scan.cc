@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "search/write/document_size.h"
 #include "service/eviction/cache_shares.h"
 #include "service/service.h"
 #include "service/sharded/ownership.h"
@@ -16,13 +17,21 @@ namespace {
 constexpr std::uint64_t kStepCost = 8192;
 constexpr std::uint64_t kLookupCost = 4;
 
+bool IndexCovers(const search::Index& index, std::string_view key) {
+  return index.database == service::DatabaseOf(key) && index.schema.Covers(service::ClientKey(key));
+}
+
 }  // namespace
+
+bool KeyScope::IsIndexed(std::string_view key) const {
+  return std::ranges::any_of(indexes, [key](const auto& index) { return IndexCovers(index, key); });
+}
 
 bool CacheReader::is_step_over() const { return cost_ >= kStepCost; }
 
 bool CacheReader::Covers(const types::Record& record) const {
   return (record.expires_at_ms == 0 || record.expires_at_ms > now_ms_) &&
-         options_.Covers(record.key, record.expires_at_ms) && shard_.Owns(record.key);
+         scope_.options.TreatmentOf(record) == scope_.treatment && shard_.Owns(record.key);
 }
 
 Status CacheReader::Scan(service::KeyRange& range, const types::RecordVisitor& visit) {
@@ -57,16 +66,29 @@ Status CacheReader::LookUp(KeyLookup& lookup) {
 Result<std::uint64_t> CacheReader::MeasureBody(const types::Collection& collection) {
   constexpr std::uint64_t kSamplesMax = 16384;
   const std::uint64_t tolerance =
-      shard_.service.cache_shares->LimitOf(shard_.number, options_.max_bytes) / 16;
+      shard_.service.cache_shares->LimitOf(shard_.number, scope_.options.max_bytes) / 16;
   std::uint64_t samples = types::kDefaultSizeSamples;
   cost_ += kLookupCost * samples;
-  ASSIGN_OR_RETURN(std::uint64_t bytes, types::EstimateBodySize(collection, samples));
+  ASSIGN_OR_RETURN(std::uint64_t bytes, types::EstimatePackedBodySize(collection, samples));
   while (bytes > tolerance && samples < std::min(collection.metadata.count, kSamplesMax)) {
     samples *= 4;
     cost_ += kLookupCost * samples;
-    ASSIGN_OR_RETURN(const std::uint64_t closer, types::EstimateBodySize(collection, samples));
+    ASSIGN_OR_RETURN(const std::uint64_t closer,
+                     types::EstimatePackedBodySize(collection, samples));
     if (bytes <= closer + tolerance) break;
     bytes = closer + tolerance;
+  }
+  return bytes;
+}
+
+Result<std::uint64_t> CacheReader::MeasureIndexRecords(std::string_view key) {
+  std::uint64_t bytes = 0;
+  for (const search::Index& index : scope_.indexes) {
+    if (!IndexCovers(index, key)) continue;
+    cost_ += 2 * kLookupCost;
+    ASSIGN_OR_RETURN(const std::uint64_t in_index,
+                     search::EstimateIndexedSize(records_, index.keys, service::ClientKey(key)));
+    bytes += in_index;
   }
   return bytes;
 }
@@ -81,6 +103,10 @@ Result<service::CachedKey> CacheReader::Measure(const types::Record& record) {
     KeyLookup lookup{record.key};
     RETURN_IF_ERROR(LookUp(lookup));
     bytes_apart = lookup.value_size();
+  }
+  if (record.is_metadata) {
+    ASSIGN_OR_RETURN(const std::uint64_t index_bytes, MeasureIndexRecords(record.key));
+    bytes_apart += index_bytes;
   }
   bytes_read_ += bytes_apart;
   key.bytes += bytes_apart;

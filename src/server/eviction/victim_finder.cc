@@ -122,7 +122,7 @@ Result<VictimFinder::Findings> VictimFinder::Collect(Pass& pass, CacheReader& re
 }
 
 Result<VictimFinder::Findings> VictimFinder::FindOversized(
-    const service::EvictionOptions& options, std::span<const KeySample::Entry* const> oversized,
+    const KeyScope& scope, std::span<const KeySample::Entry* const> oversized,
     std::uint64_t wanted_bytes) {
   if (!oversized_pass_ || oversized_pass_->is_over()) {
     oversized_pass_.emplace(RangesOf(oversized));
@@ -133,7 +133,7 @@ Result<VictimFinder::Findings> VictimFinder::FindOversized(
   const auto is_oversized = [&](std::uint64_t hash, std::uint64_t) {
     return hashes.contains(hash);
   };
-  CacheReader reader(shard_, options);
+  CacheReader reader(shard_, scope);
   ASSIGN_OR_RETURN(Findings findings,
                    Collect(*oversized_pass_, reader, wanted_bytes, is_oversized));
   has_found_oversized_ = has_found_oversized_ || !findings.victims.empty();
@@ -142,25 +142,26 @@ Result<VictimFinder::Findings> VictimFinder::FindOversized(
 }
 
 Result<VictimFinder::Findings> VictimFinder::Step(
-    const service::EvictionOptions& options, const KeySample& sample,
+    const KeyScope& scope, const KeySample& sample,
     std::span<const KeySample::Entry* const> oversized, std::uint64_t wanted_bytes) {
-  if (!oversized.empty()) return FindOversized(options, oversized, wanted_bytes);
+  if (!oversized.empty()) return FindOversized(scope, oversized, wanted_bytes);
   oversized_pass_.reset();
 
   const service::Service& service = shard_.service;
   if (!pass_ || pass_->is_over()) {
-    pass_.emplace(shard_, options);
+    pass_.emplace(shard_, scope.options);
     seed_ = service.environment.Seed();
     keys_of_previous_pass_ = std::exchange(keys_passed_, 0);
     has_found_victim_ = false;
   }
-  const Ranking ranking{*service.accesses, options.order, service.clock.MonotonicNanos(), seed_};
+  const Ranking ranking{*service.accesses, scope.options.order, service.clock.MonotonicNanos(),
+                        seed_};
   const Rank highest = HighestColdRank(sample, ranking, wanted_bytes);
 
   const auto is_cold = [&](std::uint64_t hash, std::uint64_t expires_at_ms) {
     return ranking.Of(hash, expires_at_ms) <= highest;
   };
-  CacheReader reader(shard_, options);
+  CacheReader reader(shard_, scope);
   ASSIGN_OR_RETURN(Findings findings, Collect(*pass_, reader, wanted_bytes, is_cold));
 
   keys_passed_ += reader.keys_passed();

@@ -26,13 +26,13 @@ class VictimFinder {
 
   // Does one step, which ends early once its victims have `wanted_bytes`. If the sample has
   // `oversized` entries, the step looks only for their keys.
-  // REQUIRES: the sample is not empty, and all calls have options that cover the same keys.
-  Result<Findings> Step(const service::EvictionOptions& options, const KeySample& sample,
+  // REQUIRES: the sample is not empty, and all calls have scopes with the same keys.
+  Result<Findings> Step(const KeyScope& scope, const KeySample& sample,
                         std::span<const KeySample::Entry* const> oversized,
                         std::uint64_t wanted_bytes);
 
  private:
-  Result<Findings> FindOversized(const service::EvictionOptions& options,
+  Result<Findings> FindOversized(const KeyScope& scope,
                                  std::span<const KeySample::Entry* const> oversized,
                                  std::uint64_t wanted_bytes);
   // Continues the pass, and returns as many of the keys that `selects` as one command can delete.

@@ -36,7 +36,8 @@ enum class ExtensionTag : std::uint8_t {
   kFilters = 2,
   kDate = 3,
   kNoTouch = 4,
-  kOptions = 5
+  kOptions = 5,
+  kSparedSizes = 6
 };
 
 // Identifies one attempt to forward a pipeline to the leader.

@@ -46,10 +46,14 @@ void CacheExchange::SendReports() {
                      .evicted = service.metrics.keys_evicted};
   for (const auto& [shard, status] : groups) {
     const auto bytes = service.cache_shares->SizeOf(shard);
-    if (bytes && status->role == Role::kLeader) common.sizes.push_back({shard, *bytes});
+    if (!bytes || status->role != Role::kLeader) continue;
+    common.sizes.push_back({shard, *bytes});
+    if (const std::uint64_t spared = service.cache_shares->SparedOf(shard); spared != 0)
+      common.spared.push_back({shard, spared});
   }
   const bool is_due = common.requested != common_.requested || common.sizes != common_.sizes ||
-                      common.evicted != common_.evicted || context_.Now() >= repeat_at_;
+                      common.spared != common_.spared || common.evicted != common_.evicted ||
+                      context_.Now() >= repeat_at_;
   if (is_due) repeat_at_ = context_.Now() + service::kSecond;
   common_ = std::move(common);
 
@@ -59,6 +63,7 @@ void CacheExchange::SendReports() {
         transport_.Queued(node) > kQueuedBytesMax)
       continue;
     CacheReport report = common_;
+    if (peers_.VersionOf(node) < CacheReport::kSparedVersion) report.spared.clear();
     report.keys = std::move(keys[node]);
     transport_.Send(node, Transport::Priority::kBulk, EncodeMessage(std::move(report)));
   }
@@ -79,8 +84,10 @@ void CacheExchange::OnReport(NodeId from, const CacheReport& report) {
   for (const Warmth& warmth : report.keys) service.accesses->Merge(warmth, now);
   for (const CacheReport::Size& size : report.sizes) {
     // A deposed leader must not overwrite this node's own measurement.
-    if (std::ranges::count(common_.sizes, size.shard, &CacheReport::Size::shard) == 0)
-      service.cache_shares->NoteSize(size.shard, size.bytes);
+    if (std::ranges::count(common_.sizes, size.shard, &CacheReport::Size::shard) != 0) continue;
+    service.cache_shares->NoteSize(size.shard, size.bytes);
+    const auto spared = std::ranges::find(report.spared, size.shard, &CacheReport::Size::shard);
+    service.cache_shares->NoteSpared(size.shard, spared != report.spared.end() ? spared->bytes : 0);
   }
 }
 

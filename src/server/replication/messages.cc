@@ -58,6 +58,9 @@ void EncodeMessageExtensions(Encoder& encoder, const PeerMessage& message) {
   const auto* const health = std::get_if<HealthReport>(&message);
   if (health != nullptr && !health->report.options.empty())
     encoder(ExtensionTag::kOptions, health->report.options);
+  const auto* const cache = std::get_if<CacheReport>(&message);
+  if (cache != nullptr && !cache->spared.empty())
+    encoder(ExtensionTag::kSparedSizes, cache->spared);
 }
 
 // Returns false if an extension has invalid content.
@@ -75,6 +78,11 @@ bool DecodeMessageExtensions(Decoder& decoder, PeerMessage& message) {
   if (health != nullptr && decoder.TakeIf(ExtensionTag::kOptions)) {
     decoder(health->report.options);
     return !health->report.options.empty();
+  }
+  auto* const cache = std::get_if<CacheReport>(&message);
+  if (cache != nullptr && decoder.TakeIf(ExtensionTag::kSparedSizes)) {
+    decoder(cache->spared);
+    return !cache->spared.empty();
   }
   auto* const result = std::get_if<ForwardResult>(&message);
   if (result == nullptr || !decoder.TakeIf(ExtensionTag::kTickets)) return true;

@@ -40,5 +40,16 @@ TEST(PeerMessageTest, OptionsFollowTheUnchangedBytesOfAHealthReport) {
   EXPECT_FALSE(DecodeMessage(plain + '\5' + '\0')) << "an empty extension is omitted";
 }
 
+TEST(PeerMessageTest, SparedSizesFollowTheUnchangedBytesOfACacheReport) {
+  CacheReport report{.sizes = {{4, 9}}};
+  const std::string plain = EncodeMessage(report);
+  EXPECT_EQ(HexEncode(plain), "21000104090000");
+  report.spared = {{4, 7}};
+  const std::string bytes = EncodeMessage(report);
+  EXPECT_EQ(HexEncode(bytes), HexEncode(plain) + "06010407");
+  EXPECT_EQ(EncodeMessage(DecodeMessage(bytes).value()), bytes);
+  EXPECT_FALSE(DecodeMessage(plain + '\6' + '\0')) << "an empty extension is omitted";
+}
+
 }  // namespace
 }  // namespace beachdb::cluster

@@ -13,6 +13,7 @@
 #include "reports/cluster_report.h"
 #include "reports/node_stats.h"
 #include "reports/shard_facts.h"
+#include "reports/spared_data.h"
 #include "service/auth/access_directives.h"
 #include "service/eviction/bounded_cache.h"
 #include "service/eviction/cache_shares.h"
@@ -226,6 +227,9 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "Limit on beachd_evictable_bytes, or 0 if the server evicts no keys.");
   add("evictable_bytes", "evictable_bytes", shard.cache->is_on() ? service.cache_shares->total() : 0,
       "Estimated size of the keys that may be evicted, in bytes. In a cluster it covers all shards.");
+  add("spared_bytes", "spared_bytes", SparedBytes(service),
+      "Estimated size of the collections and counters without a TTL that an allkeys policy spares "
+      "because maxmemory-databases is not set, in bytes. In a cluster it covers all shards.");
   section = "Persistence";
   add("last_backup_time", "last_backup_timestamp_seconds", m.last_backup,
       "Time at which this process last completed BEACH.BACKUP or the download of a backup, in "
@@ -377,7 +381,10 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     messages.push_back("a flush or compaction failed and will be retried: " +
                        stats.background_error);
   }
-  if (const auto warning = shard.cache->options()->Warning()) messages.push_back(*warning);
+  // The diagnosis of a cluster includes the report once it is a problem.
+  if (const auto spared = ReportSparedData(service);
+      spared && !(spared->is_problem && service.cluster != nullptr))
+    messages.push_back(spared->text);
   if (const auto warning = NoPasswordWarning(service)) messages.push_back(*warning);
   if (shard.is_following != 0) messages.emplace_back(kUnfinishedMigration);
   if (service.memory.left() == 0)

@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "reports/spared_data.h"
+
 namespace beachdb::service {
 namespace {
 
@@ -105,6 +107,8 @@ NodeStats StatsOfNode(Service& service) {
 
 cluster::ClusterStatus ClusterStatusOf(const Service& service) {
   cluster::ClusterStatus status = *service.cluster->status();
+  if (const auto spared = ReportSparedData(service); spared && spared->is_problem)
+    status.problems.push_back(spared->text);
   const std::shared_ptr<const ShardView> view = service.shard_view();
   if (view == nullptr) return status;
   std::int64_t lead_ms = 0;

@@ -22,7 +22,8 @@ struct Warmth {
 };
 
 struct CacheReport {
-  static constexpr std::uint32_t kVersion = 3;  // The receiver needs this protocol version.
+  static constexpr std::uint32_t kVersion = 3;        // The receiver needs this protocol version.
+  static constexpr std::uint32_t kSparedVersion = 4;  // It needs this one for `spared`.
 
   struct Size {
     ShardNumber shard = 0;
@@ -36,6 +37,8 @@ struct CacheReport {
   std::vector<Size> sizes = {};   // the evictable bytes of the shards that the sender leads
   std::vector<Warmth> keys = {};  // the keys that were used since the previous report
   std::uint64_t evicted = 0;      // the number of keys that the sender has evicted since its start
+  std::vector<Size> spared =
+      {};  // This extension has those shards' spared bytes, unless they are 0.
 
   static void Fields(auto& self, auto& visit) {
     visit(self.requested, self.sizes, self.keys, self.evicted);

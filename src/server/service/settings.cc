@@ -263,8 +263,10 @@ constexpr Setting kSettings[] = {
            "Selects the keys that the server deletes to stay within maxmemory. The volatile "
            "policies count and evict only keys with a TTL. With noeviction, there is no limit."),
     Text("maxmemory-databases", "LIST", &Settings::maxmemory_databases, kAnyTime,
-         "Numbers of the databases whose keys may be evicted, separated by commas. By default, "
-         "all databases are included. The keys that job-queues selects are never evicted."),
+         "Numbers of the databases that hold only a cache, separated by commas. Eviction then takes "
+         "keys of any type, but only from these. By default, it takes only keys with a TTL and "
+         "strings that are not integers, from all databases. The keys that job-queues selects are "
+         "never evicted."),
     Duration("script-time", &Settings::script_time, kMillisecond,
              "Maximum time that a Lua script may run. All other writes wait for a script. At this "
              "limit the script fails, and its writes are undone."),

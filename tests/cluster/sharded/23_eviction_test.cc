@@ -22,9 +22,16 @@ SHARDED_TEST(ShardedEvictionTest, HotKeysSurviveASplitAMoveAndAFailover) {
   Crash(lost);
   user.Churn(kOutsider, (lost + 1) % 3);
   Start(lost);
-  // No node has seen the policy without its databases.
-  for (int i = 0; i < size(); ++i)
-    EXPECT_THAT(node(i).logged, testing::Not(HasSubstr("keys of every database")));
+}
+
+SHARDED_TEST(ShardedEvictionTest, EveryNodeReportsTheSparedDataOfAllShardsTogether) {
+  FormFixed();
+  WriteSparedHashes(*this);
+  for (int i = 0; i < size(); ++i) ExpectSparedHashesToBeReported(*this, i, "Healthy");
+  Split(5);
+  AwaitSettled();
+  Pass(3000);
+  ExpectSparedHashesToBeReported(*this, kOutsider, "Healthy");
 }
 
 SHARDED_TEST(ShardedEvictionTest, ANodeWithoutAReplicaCountsTheEvictionsOfAllShards) {

@@ -13,7 +13,7 @@ namespace beachdb::cluster_test {
 class CacheUser {
  public:
   static constexpr int kCapacity = 400;            // in keys
-  static constexpr std::uint64_t kKeyBytes = 250;  // with the 64 bytes that each key costs
+  static constexpr std::uint64_t kKeyBytes = 250;  // with the 24 bytes that each key costs
 
   // Sets the options and writes the hot and the durable keys, through node 0. The names of the hot
   // keys start with `hot_tag`.
@@ -83,7 +83,7 @@ class CacheUser {
     std::vector<std::string> words = {"MSET"};
     for (int i = 0; i < count; ++i) {
       const std::string key = prefix + std::to_string(i);
-      words.insert(words.end(), {key, std::string(kKeyBytes - 64 - key.size(), 'v')});
+      words.insert(words.end(), {key, std::string(kKeyBytes - 24 - key.size(), 'v')});
     }
     RespClient client = sim_.Connect(writer);
     EXPECT_EQ(client.Ask("SELECT " + std::to_string(database)), "OK");
@@ -94,5 +94,26 @@ class CacheUser {
   const std::string hot_prefix_;
   int batches_ = 0;
 };
+
+// Writes 100 hashes without a TTL, which count 30,000 bytes, beside a limit of 20,000 bytes.
+inline void WriteSparedHashes(SimCluster& sim) {
+  ASSERT_EQ(sim.Ask(0, "CONFIG SET maxmemory 20k maxmemory-policy allkeys-lru"), "OK");
+  std::string lines = "PING";
+  for (int i = 100; i < 200; ++i)
+    lines += "\nHSET h" + std::to_string(i) + " f " + std::string(269, 'v');
+  sim.Ask(0, lines);
+  sim.Pass(3000);
+}
+
+// Expects that the node reports those hashes, and that they all exist.
+inline void ExpectSparedHashesToBeReported(SimCluster& sim, int i, const std::string& verdict) {
+  sim.WaitUntil("the status is " + verdict, [&] {
+    return testing::Value(sim.Ask(i, "BEACH.CLUSTER STATUS"),
+                          testing::AllOf(HasSubstr(verdict + ": cluster"),
+                                         HasSubstr("name it in maxmemory-databases")));
+  });
+  EXPECT_THAT(sim.Ask(i, "INFO"), HasSubstr("spared_bytes:30000\r")) << i;
+  EXPECT_EQ(sim.Ask(i, "DBSIZE"), "100");
+}
 
 }  // namespace beachdb::cluster_test

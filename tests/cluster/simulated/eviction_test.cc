@@ -3,6 +3,8 @@
 #include <vector>
 
 #include "raft_store/offline.h"
+#include "server_base/cache_report.h"
+#include "service/write/low_space.h"
 #include "tests/cluster/simulated/cache_user.h"
 #include "tests/cluster/simulated/option_steps.h"
 #include "tests/cluster/simulated/scenario_steps.h"
@@ -160,7 +162,7 @@ CLUSTER_TEST(ClusterEvictionTest, AServerThatHasLeftItsClusterKeepsTheStoredData
   settings.maxmemory = 1;
   ASSERT_TRUE(service::FindSetting("maxmemory-policy").value()->Set(settings, "allkeys-lru").ok());
   Form(1);
-  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory-databases 1\nSET durable 1"), "OK, OK");
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory-databases 1\nSET durable v"), "OK, OK");
   Stop(0);
   Options options;
   options.environment = &machine(0);
@@ -173,9 +175,9 @@ CLUSTER_TEST(ClusterEvictionTest, AServerThatHasLeftItsClusterKeepsTheStoredData
 
 CLUSTER_TEST(ClusterEvictionTest, ItCanBeTurnedOnWhenTheDiskIsFull) {
   Form(1);
-  ASSERT_EQ(Ask(0, "SET k 1"), "OK");
+  ASSERT_EQ(Ask(0, "SET k v"), "OK");
   machine(0).faults().LimitSpace(100'000);
-  WaitUntil("values are refused", [&] { return Ask(0, "SET k 1").starts_with("-TRYAGAIN"); });
+  WaitUntil("values are refused", [&] { return Ask(0, "SET k v").starts_with("-TRYAGAIN"); });
   ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru"), "OK");
   WaitUntil("the key is evicted", [&] { return Ask(0, "EXISTS k") == "0"; });
 }
@@ -195,6 +197,48 @@ CLUSTER_TEST(ClusterEvictionTest, ForwardedWritesThatWaitForEvictionRunOnce) {
   }
   EXPECT_EQ(Ask(Follower(), "GET runs"), R"("100")");
   EXPECT_GT(ShardOf(Leader()).service.metrics.writes_awaiting_eviction, 0u);
+}
+
+CLUSTER_TEST(ClusterEvictionTest, EveryNodeReportsSparedDataAndIsUnhealthyOnceADiskRunsLow) {
+  Form(3);
+  WriteSparedHashes(*this);
+  TransferTo(*this, 1);
+  Pass(3000);
+  for (int i = 0; i < 3; ++i) ExpectSparedHashesToBeReported(*this, i, "Healthy");
+  // The node itself is not low on space yet.
+  machine(2).faults().LimitSpace(service::LowSpaceMark(settings) * 19 / 10);
+  for (int i = 0; i < 3; ++i) ExpectSparedHashesToBeReported(*this, i, "Not healthy");
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), HasSubstr("the disk is running low"));
+
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory-databases 0"), "OK");
+  WaitUntil("the hashes are evicted", [&] { return std::stoi(Ask(0, "DBSIZE")) < 70; });
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), testing::Not(HasSubstr("eviction spares")));
+}
+
+CLUSTER_TEST(ClusterEvictionTest, ANodeOfVersion3GetsTheSizesWithoutTheSparedOnes) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::CacheReport::kVersion;
+  Form(3);
+  for (const int i : {0, 1}) {
+    node(i).version = cluster::kProtocolVersion;
+    Restart(i);
+    AwaitVoters(3);
+  }
+  if (Leader() != 0) TransferTo(*this, 0);
+  ASSERT_EQ(Ask(0, "SET k v"), "OK");
+  WriteSparedHashes(*this);
+  EXPECT_THAT(Ask(1, "INFO"), HasSubstr("evictable_bytes:26\r\nspared_bytes:30000\r"));
+  EXPECT_THAT(Ask(2, "INFO"), HasSubstr("evictable_bytes:26\r\nspared_bytes:0\r"));
+}
+
+CLUSTER_TEST(ClusterEvictionTest, APausedLeaderEvictsNothingAndDelaysNoForwardedWrite) {
+  Form(3);
+  CacheUser user(*this, "allkeys-lru");
+  ASSERT_EQ(Ask(0, "CLIENT PAUSE 600000 WRITE"), "OK");
+  user.WriteColdKeys(1, 2 * CacheUser::kCapacity);
+  Pass(2500);
+  EXPECT_GT(user.CachedKeys(1), 2 * CacheUser::kCapacity);
+  ASSERT_EQ(Ask(0, "CLIENT UNPAUSE"), "OK");
+  WaitUntil("eviction has resumed", [&] { return user.CachedKeys(1) <= CacheUser::kCapacity; });
 }
 
 CLUSTER_TEST(ClusterEvictionTest, AllNodesAgreeOnAnIdleTime) {

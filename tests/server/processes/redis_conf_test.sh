@@ -15,8 +15,6 @@ names() { cli "$1" CONFIG GET '*' | sed -n '1~2p' | sort; }
 check "the version" "Redis server v=[0-9]* beachd [0-9]*" ours/redis-server -v
 check "a stale pid file may name the server itself, as in a container" "*cannot open the log file*<exit 4>" \
   bash -c 'echo $$ > stale; exec ours/redis-server --port 0 --unixsocket socket --pidfile stale --logfile absent/log'
-check "the check warns of eviction" "*may evict the keys of every database*" \
-  beachd --maxmemory 1gb --maxmemory-policy allkeys-lru --check-config
 check "a file after a flag" "*a redis.conf must precede the flags*<exit 2>" beachd --port 0 redis.conf --check-config
 
 printf '%s\n' 'port 0' 'bind 127.0.0.1' 'unixsocket socket' 'dir first' 'save ""' 'hz 20' 'timeout 600' > first.conf

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,10 +20,11 @@ namespace {
 using testing::Not;
 
 constexpr std::uint64_t kLimit = 200'000;
+constexpr std::uint64_t kKeyOverhead = 24;
 constexpr std::uint64_t kRoundMs = 1100;  // The evictor runs at least once in this time.
 
 // Returns a value that makes a key with a name of six bytes count as 1000 bytes.
-std::string Filler() { return std::string(930, 'v'); }
+std::string Filler() { return std::string(970, 'v'); }
 
 void Configure(SimServer& sim, const std::string& options) {
   ASSERT_EQ(sim.Ask("CONFIG SET " + options), "OK");
@@ -32,6 +34,12 @@ void Limit(SimServer& sim, const char* policy, std::uint64_t bytes = kLimit) {
   Configure(sim, fmt::format("maxmemory {} maxmemory-policy {}", bytes, policy));
 }
 
+// Works like Limit, but declares database 0 a cache, so that keys of all types count.
+void LimitAllKeys(SimServer& sim, const char* policy, std::uint64_t bytes = kLimit) {
+  Configure(sim, "maxmemory-databases 0");
+  Limit(sim, policy, bytes);
+}
+
 void Fill(SimServer& sim, char prefix, int keys, const std::string& options = "") {
   std::string lines = "PING";
   for (int i = 0; i < keys; ++i)
@@ -39,13 +47,15 @@ void Fill(SimServer& sim, char prefix, int keys, const std::string& options = ""
   ASSERT_THAT(sim.Ask(lines), Not(HasSubstr("-")));
 }
 
-// Adds up all keys and bodies, without any estimate.
+// Adds up all keys and bodies, without any estimate. Of an element's key, only the name counts.
 std::uint64_t StoredBytes(SimServer& sim) {
+  constexpr std::uint64_t kElementKeyBytes = types::kPartPrefixSize + sizeof(std::uint64_t);
   std::uint64_t bytes = 0;
   Iterator at = sim.db().NewIterator(ScanOptions{.upper = "\xff\xffi"});
   for (at.SeekToFirst(); at.Valid(); at.Next()) {
-    if (service::IsClientKey(at.key())) bytes += at.key().size() + at.value().size() + 64;
-    if (at.key().starts_with(types::kBodyPrefix)) bytes += at.key().size() + at.value().size();
+    if (service::IsClientKey(at.key())) bytes += at.key().size() + at.value().size() + kKeyOverhead;
+    if (at.key().starts_with(types::kBodyPrefix))
+      bytes += at.key().size() - std::min(at.key().size(), kElementKeyBytes) + at.value().size();
   }
   return bytes;
 }
@@ -92,7 +102,7 @@ SIM_TEST(EvictionTest, NoKindOfWriterOutrunsIt) {
                            R"lua(EVAL "redis.call('SET', ARGV[1], ARGV[2])" 0 k{0} {4})lua"}) {
     SCOPED_TRACE(form);
     Ask("FLUSHALL\nCONFIG RESETSTAT");
-    Limit(*this, "allkeys-lru");
+    LimitAllKeys(*this, "allkeys-lru");
     const std::uint64_t peak = PeakOfFlood(*this, 600, [form](int i) {
       return fmt::format(fmt::runtime(form), i + 1, 99'999 - i, i * 7919 % 10'007, i % 20,
                          Filler());
@@ -144,7 +154,7 @@ SIM_TEST(EvictionTest, CheapWritesDoNotStarveAnExpensiveOne) {
 }
 
 SIM_TEST(EvictionTest, ACacheLargerThanTheSampleFollowsItsLimit) {
-  constexpr std::uint64_t kLargeLimit = 2'000'000;
+  constexpr std::uint64_t kLargeLimit = 860'000;
   Limit(*this, "allkeys-lru", kLargeLimit);
   for (int next = 99'999; next > 55'000;) {
     std::vector<std::string> words = {"MSET"};
@@ -162,7 +172,7 @@ SIM_TEST(EvictionTest, ACacheLargerThanTheSampleFollowsItsLimit) {
 }
 
 SIM_TEST(EvictionTest, DeadDataNeverCounts) {
-  Limit(*this, "allkeys-lru");
+  LimitAllKeys(*this, "allkeys-lru");
   std::vector<Snapshot> pins;  // They keep compactions from dropping anything.
   char prefix = 'a';
   for (const std::string removal :
@@ -179,7 +189,7 @@ SIM_TEST(EvictionTest, DeadDataNeverCounts) {
     ++prefix;
   }
   for (int i = 0; i < 600; ++i) Ask("RPUSH list " + Filler() + "\nLTRIM list -180 -1");
-  Configure(*this, "maxmemory-databases 0");  // A new pass meets all the dead data.
+  Configure(*this, "maxmemory-databases 0,1");  // A new pass meets all the dead data.
   Pass(kRoundMs);
   EXPECT_EQ(Info(*this, "evicted_keys"), 0u);
 }
@@ -205,6 +215,7 @@ SIM_TEST(EvictionTest, ARestartMeasuresEveryKindOfValue) {
   Connect().AskWords({"SET", "apart", std::string(2'000'000, 'v')});
   Ask("SET \"\" \"\"\nSADD packed x\nSELECT 15\nRPUSH body" + Numbers(5000) + "\nBEACH.FLUSH");
   settings.maxmemory = 3'000'000;
+  settings.maxmemory_databases = "0,15";
   ASSERT_TRUE(
       service::FindSetting("maxmemory-policy").value()->Set(settings, "allkeys-random").ok());
   CutPower();
@@ -219,7 +230,7 @@ SIM_TEST(EvictionTest, ARestartMeasuresEveryKindOfValue) {
 }
 
 SIM_TEST(EvictionTest, OneLargeElementDoesNotEmptyTheCache) {
-  Limit(*this, "allkeys-lru");
+  LimitAllKeys(*this, "allkeys-lru");
   Fill(*this, 'k', 100);
   Ask("RPUSH z" + Numbers(300) + " " + std::string(kLimit / 10, 'v'));
   for (int i = 0; i < 40; ++i) {  // The element passes the positions of two samples.
@@ -230,7 +241,7 @@ SIM_TEST(EvictionTest, OneLargeElementDoesNotEmptyTheCache) {
 }
 
 SIM_TEST(EvictionTest, LargeEntriesBeforeAPauseOfAStreamDoNotEmptyTheCache) {
-  Limit(*this, "allkeys-lru");
+  LimitAllKeys(*this, "allkeys-lru");
   Fill(*this, 'k', 100);
   std::string lines =
       fmt::format("MULTI\nXADD s 1-0 f {0}\nXADD s 1-1 f {0}", std::string(kLimit / 20, 'v'));
@@ -241,7 +252,7 @@ SIM_TEST(EvictionTest, LargeEntriesBeforeAPauseOfAStreamDoNotEmptyTheCache) {
 }
 
 SIM_TEST(EvictionTest, SmallEntriesAroundTheBurstsOfAStreamDoNotHideItsSize) {
-  Limit(*this, "allkeys-lru", 100 * kLimit);
+  LimitAllKeys(*this, "allkeys-lru", 100 * kLimit);
   for (int burst = 1; burst <= 40; ++burst) {
     std::string lines = fmt::format("XADD s {}000-* f start", burst);
     for (int i = 0; i < 20; ++i) lines += fmt::format("\nXADD s {}000-* f {}", burst, Filler());
@@ -254,7 +265,7 @@ SIM_TEST(EvictionTest, SmallEntriesAroundTheBurstsOfAStreamDoNotHideItsSize) {
 
 SIM_TEST(EvictionTest, ListsOfOneShapeDoNotHideTheirLargeElement) {
   Configure(*this, "inline-elements 0");
-  Limit(*this, "allkeys-lru", 100 * kLimit);
+  LimitAllKeys(*this, "allkeys-lru", 100 * kLimit);
   for (int i = 0; i < 200; ++i)
     Ask(fmt::format("RPUSH l{} {}{}", i, std::string(10'000, 'v'), Numbers(31)));
   Pass(3 * kRoundMs);
@@ -265,7 +276,7 @@ SIM_TEST(EvictionTest, ListsOfOneShapeDoNotHideTheirLargeElement) {
 SIM_TEST(EvictionTest, ManySmallBodiesDoNotExceedTheLimitsOfOneCommand) {
   Configure(*this, "max-value-size 64KiB max-request-size 256KiB");
   for (int i = 0; i < 100; ++i) Ask(fmt::format("SADD s{}{}", i, Numbers(200)));
-  Limit(*this, "allkeys-lru", 1);
+  LimitAllKeys(*this, "allkeys-lru", 1);
   Pass(3 * kRoundMs);
   EXPECT_EQ(Ask("DBSIZE"), "0") << logged;
 }
@@ -325,6 +336,64 @@ SIM_TEST(EvictionTest, ACollectionCountsOnceItEntersTheCache) {
   EXPECT_EQ(StoredBytes(*this), 0u);
 }
 
+// Returns the commands that write a document with many distinct words, and with a vector.
+std::string WriteDocument(int number) {
+  std::string text;
+  for (int word = 0; word < 60; ++word) text += fmt::format(" w{}", (number * 31 + word) % 5000);
+  return fmt::format(R"(HSET d{} text "{}" vector {})", number, text, std::string(1024, 'A'));
+}
+
+void CreateIndex(SimServer& sim) {
+  ASSERT_EQ(sim.Ask("FT.CREATE i PREFIX 1 d SCHEMA text TEXT vector VECTOR FLAT 6 TYPE FLOAT32 "
+                    "DIM 256 DISTANCE_METRIC L2"),
+            "OK");
+}
+
+// Adds up the values of all index records, and eight bytes for the document's ID in each key.
+std::uint64_t IndexBytes(SimServer& sim) {
+  std::uint64_t bytes = 0;
+  Iterator at = sim.db().NewIterator(ScanOptions{.prefix = "\xff\xffki"});
+  for (at.SeekToFirst(); at.Valid(); at.Next()) bytes += 8 + at.value().size();
+  return bytes;
+}
+
+SIM_TEST(EvictionTest, TheRecordsOfAnIndexCountWithTheirDocuments) {
+  LimitAllKeys(*this, "allkeys-lru", 100 * kLimit);
+  const auto expect_size_after = [this](const std::string& lines) {
+    ASSERT_THAT(Ask(lines), Not(HasSubstr("-")));
+    Pass(3 * kRoundMs);
+    const auto stored = static_cast<double>(StoredBytes(*this) + IndexBytes(*this));
+    EXPECT_NEAR(static_cast<double>(Info(*this, "evictable_bytes")), stored, stored / 25)
+        << lines.substr(0, 40);
+  };
+  const auto for_all = [](const std::function<std::string(int)>& command) {
+    std::string lines = "PING";
+    for (int i = 0; i < 300; ++i) lines += "\n" + command(i);
+    return lines;
+  };
+  expect_size_after(for_all(WriteDocument));
+  CreateIndex(*this);
+  expect_size_after("PING");
+  ASSERT_GT(IndexBytes(*this), StoredBytes(*this) / 2);
+  // The next two writes leave the index unchanged.
+  expect_size_after(for_all([](int i) { return fmt::format("HSET d{} other x", i); }));
+  expect_size_after(
+      for_all([](int i) { return fmt::format("MULTI\nDEL d{}\n{}\nEXEC", i, WriteDocument(i)); }));
+  expect_size_after(for_all([](int i) { return fmt::format("HDEL d{} text", i); }));
+  CutPower();
+  LimitAllKeys(*this, "allkeys-lru", 100 * kLimit);
+  expect_size_after("PING");
+  expect_size_after("FT.DROPINDEX i");
+}
+
+SIM_TEST(EvictionTest, AFloodOfDocumentsStaysWithinTheLimitWithItsIndex) {
+  CreateIndex(*this);
+  LimitAllKeys(*this, "allkeys-lru");
+  EXPECT_LT(PeakOfFlood(*this, 400, WriteDocument), kLimit * 8 / 10);
+  Pass(2 * kRoundMs);
+  EXPECT_NEAR(static_cast<double>(StoredBytes(*this) + IndexBytes(*this)), kLimit, kLimit / 15);
+}
+
 // ---- the victims --------------------------------------------------------------------------------
 
 SIM_TEST(EvictionTest, EachPolicyEvictsItsColdestKeys) {
@@ -364,7 +433,7 @@ SIM_TEST(EvictionTest, EachPolicyEvictsItsColdestKeys) {
 }
 
 SIM_TEST(EvictionTest, AKeyAboveTheLimitDisplacesNoOtherKey) {
-  Limit(*this, "allkeys-lru");
+  LimitAllKeys(*this, "allkeys-lru");
   const std::string value(kLimit * 3 / 2, 'v');
   const std::string prefix(300, 'p');  // The sample cuts such names off.
   Fill(*this, 'k', 190);
@@ -383,49 +452,107 @@ SIM_TEST(EvictionTest, AKeyAboveTheLimitDisplacesNoOtherKey) {
   EXPECT_EQ(Info(*this, "evicted_keys"), 6u);
 }
 
+SIM_TEST(EvictionTest, ByDefaultItTakesOnlyKeysWithATtlAndStringsThatAreNoIntegers) {
+  // These commands create the key k, which is spared if the flag is true.
+  const std::vector<std::pair<std::string, bool>> keys = {
+      {"RPUSH k job", true},
+      {"RPUSH k" + Numbers(200), true},
+      {"HSET k status queued", true},
+      {"HSETEX k EX 999 FIELDS 1 f v", true},
+      {"SADD k job", true},
+      {"ZADD k 1 job", true},
+      {"XADD k * f v", true},
+      {"XGROUP CREATE k g 0 MKSTREAM", true},
+      {"JSON.SET k $ {}", true},
+      {"BF.ADD k job", true},
+      {"INCR k", true},
+      {"SET k -9223372036854775808", true},
+      {"CONFIG SET inline-size 1\nAPPEND k 1\nAPPEND k 23\nCONFIG SET inline-size 4096", true},
+      {"SET k v", false},
+      {R"(SET k "")", false},
+      {"SET k 1.5", false},
+      {"SET k 007", false},
+      {"SET k 9223372036854775808", false},
+      {"SET k " + std::string(20'000, '1'), false},
+      {"SETBIT k 100000 1", false},
+      {"PFADD k a", false}};
+  for (const auto& [create, is_spared] : keys) {
+    for (const std::string change :
+         {"BEACH.FLUSH", "EXPIRE k 999", "CONFIG SET maxmemory-databases 0"}) {
+      Configure(*this, R"(maxmemory 0 maxmemory-databases "")");
+      ASSERT_THAT(Ask("DEL k\n" + create + "\n" + change), Not(HasSubstr("-ERR")));
+      Limit(*this, "allkeys-lru", 1);
+      Pass(50);
+      EXPECT_EQ(Ask("EXISTS k"), is_spared && change == "BEACH.FLUSH" ? "1" : "0")
+          << create.substr(0, 40) << ", then " << change;
+    }
+  }
+}
+
+// What the random tests know of a key.
+struct KeyFacts {
+  std::uint64_t database = 0;
+  std::string name;
+  bool has_ttl = false;
+  bool is_text = false;  // The value is a string that is no integer.
+};
+
 // The options of the random tests, with their own idea of which keys they cover.
 struct Scope {
-  bool Covers(std::uint64_t key_database, const std::string& name, std::int64_t ttl) const {
-    return policy != "noeviction" && key_database == database && name[0] != exempt &&
-           (ttl >= 0 || policy.starts_with("allkeys"));
+  // Returns whether the key would count if its database were named.
+  bool Reaches(const KeyFacts& key) const {
+    return policy != "noeviction" && key.database == database.value_or(key.database) &&
+           key.name[0] != exempt && (key.has_ttl || policy.starts_with("allkeys"));
+  }
+  bool Covers(const KeyFacts& key) const {
+    return Reaches(key) && (database || key.has_ttl || key.is_text);
+  }
+  void DrawDatabase(Random& random) {
+    database = random.OneIn(2) ? std::nullopt : std::optional(random.Uniform(2));
+  }
+  std::string DatabaseOption() const {
+    return "maxmemory-databases " + (database ? std::to_string(*database) : R"("")");
   }
 
   std::string policy;
-  std::uint64_t database = 0;
+  std::optional<std::uint64_t> database = {};
   char exempt = 0;
 };
 
 void ExpectOnlyCoveredKeysToVanish(SimServer& sim, Random& random) {
-  const std::vector<std::string> policies = {"noeviction", "allkeys-lru", "volatile-ttl",
-                                             "volatile-random"};
+  const std::vector<std::string> policies = {"noeviction", "allkeys-lru", "allkeys-random",
+                                             "volatile-ttl", "volatile-random"};
   const std::vector<std::string> forms = {"SET {} v",      "SET {} v EX 999", "PERSIST {}",
-                                          "EXPIRE {} 999", "SADD {} x",       "DEL {}"};
+                                          "EXPIRE {} 999", "SADD {} x",       "DEL {}",
+                                          "SET {} 7",      "INCR {}",         "RPUSH {} x"};
   using Key = std::pair<std::uint64_t, std::string>;
-  std::map<Key, std::int64_t> safe;  // the keys that must still exist, with their TTLs
+  std::map<Key, KeyFacts> safe;  // the keys that must still exist
   RespClient client = sim.Connect();
   for (int round = 0; round < 30; ++round) {
-    const Scope scope{policies[random.Uniform(4)], random.Uniform(2), "ab"[random.Uniform(2)]};
-    std::erase_if(safe, [&](const auto& key) {
-      return scope.Covers(key.first.first, key.first.second, key.second);
-    });
-    Configure(sim, fmt::format("inline-elements 0 maxmemory 100 maxmemory-policy {} "
-                               "maxmemory-databases {} job-queues {}*",
-                               scope.policy, scope.database, scope.exempt));
+    Scope scope{.policy = policies[random.Uniform(policies.size())],
+                .exempt = "ab"[random.Uniform(2)]};
+    scope.DrawDatabase(random);
+    std::erase_if(safe, [&](const auto& key) { return scope.Covers(key.second); });
+    Configure(sim,
+              fmt::format("inline-elements {} maxmemory 40 maxmemory-policy {} {} job-queues {}*",
+                          random.Uniform(3), scope.policy, scope.DatabaseOption(), scope.exempt));
     std::vector<Key> keys(20);
     for (auto& [database, name] : keys) {
       database = random.Uniform(2);
       name = "ab"[random.Uniform(2)];
       name += std::to_string(random.Uniform(4));
       client.Send(
-          fmt::format("SELECT {0}\nMULTI\nEXISTS {1}\n{2}\nTTL {1}\nEXEC", database, name,
+          fmt::format("SELECT {0}\nMULTI\nEXISTS {1}\n{2}\nMGET {1}\nTTL {1}\nEXEC", database, name,
                       fmt::format(fmt::runtime(forms[random.Uniform(forms.size())]), name)));
     }
     for (const Key& key : keys) {
-      client.Read(5);
+      client.Read(6);
       const std::string reply = client.Read();
       ASSERT_TRUE(safe.erase(key) == 0 || reply.starts_with("[1 ")) << key.second << ": " << reply;
       const std::int64_t ttl = std::stoll(reply.substr(reply.rfind(' ')));
-      if (ttl != -2 && !scope.Covers(key.first, key.second, ttl)) safe[key] = ttl;
+      const KeyFacts facts{key.first, key.second, ttl >= 0,
+                           reply.find(R"(["v"])") != std::string::npos};
+      if (ttl != -2 && !scope.Covers(facts)) safe[key] = facts;
     }
   }
   EXPECT_GT(Info(sim, "evicted_keys"), 5u);
@@ -441,19 +568,23 @@ TEST(EvictionTest, NoKeyOutsideThePolicyIsEverEvicted) {
   }
 }
 
-// Adds up the live keys that the scope covers. REQUIRES: no collection has a body.
-std::uint64_t CoveredBytes(SimServer& sim, const Scope& scope) {
-  std::uint64_t bytes = 0;
+// Adds up the live keys that WriteRandomKeys has left, by the field of INFO in which they count.
+std::map<std::string, std::uint64_t> CountedBytes(SimServer& sim, const Scope& scope) {
+  constexpr std::uint64_t kHashBytes = 4;  // Its name and its value each have a length.
+  std::map<std::string, std::uint64_t> bytes = {{"evictable_bytes", 0}, {"spared_bytes", 0}};
   RespClient client = sim.Connect();
-  client.Ask(fmt::format("SELECT {}", scope.database));
   Iterator at = sim.db().NewIterator(ScanOptions{.upper = "\xff\xffi"});
   for (at.SeekToFirst(); at.Valid(); at.Next()) {
     if (!service::IsClientKey(at.key())) continue;
     const auto database = static_cast<std::uint64_t>(service::DatabaseOf(at.key()));
     const std::string name(service::ClientKey(at.key()));
+    client.Ask(fmt::format("SELECT {}", database));
     const std::int64_t ttl = std::stoll(client.Ask("PTTL " + name));
-    if (ttl != -2 && scope.Covers(database, name, ttl))
-      bytes += name.size() + at.value().size() + 64;
+    const KeyFacts key{database, name, ttl >= 0, !at.marked() && at.value().ends_with('v')};
+    if (ttl == -2 || !scope.Reaches(key)) continue;
+    const std::uint64_t string_bytes = key.is_text ? at.value().size() : 0;
+    bytes[scope.Covers(key) ? "evictable_bytes" : "spared_bytes"] +=
+        name.size() + kKeyOverhead + (at.marked() ? kHashBytes : string_bytes);
   }
   return bytes;
 }
@@ -467,7 +598,8 @@ std::string RandomName(Random& random) {
 void WriteRandomKeys(SimServer& sim, Random& random) {
   const std::vector<std::string> forms = {
       "SET {0} {1}",     "SET {0} {1} PX {2}", "SET {0} {1} PX {2}", "SET {0} {1} EX 999",
-      "PEXPIRE {0} {2}", "PERSIST {0}",        "APPEND {0} {1}",     "DEL {0}"};
+      "PEXPIRE {0} {2}", "PERSIST {0}",        "APPEND {0} {1}",     "DEL {0}",
+      "SET {0} {2}",     "INCR {0}",           "HSET {0} f v"};
   const std::vector<std::string> rare_forms = {
       "RENAME {0} {3}",
       "COPY {0} {3} REPLACE",
@@ -496,15 +628,15 @@ void ExpectTheSizeOfTheCoveredKeys(SimServer& sim, Random& random) {
   const std::vector<std::string> policies = {"noeviction", "allkeys-lru", "allkeys-lfu",
                                              "volatile-lru", "volatile-ttl"};
   Scope scope{"allkeys-lru"};
-  Configure(sim, "maxmemory 1gb maxmemory-policy allkeys-lru maxmemory-databases 0");
+  Configure(sim, "maxmemory 1gb maxmemory-policy allkeys-lru");
   for (int step = 0; step < 100; ++step) {
     const std::uint64_t choice = random.Uniform(8);  // The other choices only let time pass.
     if (choice == 0) {
       scope.policy = policies[random.Uniform(policies.size())];
       Configure(sim, "maxmemory-policy " + scope.policy);
     } else if (choice == 1) {
-      scope.database = 1 - scope.database;
-      Configure(sim, fmt::format("maxmemory-databases {}", scope.database));
+      scope.DrawDatabase(random);
+      Configure(sim, scope.DatabaseOption());
     } else if (choice == 2) {
       scope.exempt = "\0ab"[random.Uniform(3)];
       Configure(sim, scope.exempt == 0 ? R"(job-queues "")"
@@ -514,11 +646,13 @@ void ExpectTheSizeOfTheCoveredKeys(SimServer& sim, Random& random) {
     }
     SCOPED_TRACE(fmt::format("step {}, choice {}", step, choice));
     // The two bounds differ only by the keys that expire during this round.
-    const std::uint64_t before = CoveredBytes(sim, scope);
+    const auto before = CountedBytes(sim, scope);
     sim.Pass(kRoundMs);
-    const std::uint64_t measured = Info(sim, "evictable_bytes");
-    ASSERT_LE(measured, before);
-    ASSERT_GE(measured, CoveredBytes(sim, scope));
+    for (const auto& [field, upper_bound] : before) {
+      const std::uint64_t measured = Info(sim, field);
+      ASSERT_LE(measured, upper_bound) << field;
+      ASSERT_GE(measured, CountedBytes(sim, scope)[field]) << field;
+    }
   }
 }
 
@@ -562,13 +696,33 @@ SIM_TEST(EvictionTest, AVictimThatLeavesThePolicyBeforeItsDeletionStays) {
   }
 }
 
+SIM_TEST(EvictionTest, AVictimThatBecomesSparedBeforeItsDeletionStays) {
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"SADD k" + Numbers(200) + "\nEXPIRE k 999", "PERSIST k"},
+      {"SETBIT k 100000 1", "MULTI\nDEL k\nRPUSH k" + Numbers(200) + "\nEXEC"},
+      {"SET k v", "SET k 1"}};
+  for (const auto& [create, rescue] : cases) {
+    Limit(*this, "allkeys-lru");
+    Ask("FLUSHALL\n" + create);
+    RespClient rescuer = Connect();
+    log.HoldTurns();
+    rescuer.Send(rescue);
+    Pass(5);
+    Configure(*this, "maxmemory 1");
+    Pass(5);
+    log.Release();
+    Pass(kRoundMs);
+    EXPECT_EQ(Ask("EXISTS k"), "1") << create.substr(0, 8);
+  }
+}
+
 SIM_TEST(EvictionTest, AVictimThatIsGoneBeforeItsDeletionDoesNotCountAsEvicted) {
   for (const std::string& create : {std::string("SET k v"), "SADD k" + Numbers(200)}) {
     for (const char* removal : {"DEL k", "FLUSHDB", "FLUSHALL", "BEACH.DELRANGE k l", "GET k"}) {
       for (const bool shares_turn : {false, true}) {
         SCOPED_TRACE(fmt::format("{:.5}, then {}, shared turn: {}", create, removal, shares_turn));
         const bool expires = std::string(removal) == "GET k";
-        Limit(*this, "allkeys-lru", 100 * kLimit);
+        LimitAllKeys(*this, "allkeys-lru", 100 * kLimit);
         Ask(create + (expires ? "\nPEXPIRE k 100" : ""));
         RespClient blocker = Connect(), remover = Connect();
         log.HoldTurns();
@@ -613,7 +767,7 @@ SIM_TEST(EvictionTest, QueuesReceiptsAndTheServersOwnRecordsStay) {
   ASSERT_GT(CountRecords(db(), "\xff\xffq"), 0);
   const int records = CountRecords(db(), "");
   Fill(*this, 'k', 3);
-  Limit(*this, "allkeys-random", 1);
+  LimitAllKeys(*this, "allkeys-random", 1);
   Pass(kRoundMs);
   EXPECT_EQ(Ask("BEACH.SWEEP EVICT q\nKEYS *"), R"(OK, ["q"])");
   EXPECT_EQ(CountRecords(db(), ""), records);
@@ -627,6 +781,24 @@ SIM_TEST(EvictionTest, ItPausesDuringAMigration) {
   EXPECT_EQ(Ask(R"(BEACH.FOLLOW APPLY one two here "\x04\x010\x03SET\x01a\x01v")"), "OK");
   EXPECT_EQ(Ask(R"(BEACH.FOLLOW APPLY two three here "\x04\x010\x03SET\x01b\x01v")"), "OK");
   EXPECT_EQ(Ask("DBSIZE\nBEACH.FOLLOW END three"), "5, OK");
+  Pass(kRoundMs);
+  EXPECT_EQ(Ask("DBSIZE"), "0");
+}
+
+SIM_TEST(EvictionTest, ItPausesWithTheWritesOfClients) {
+  Fill(*this, 'k', 3, "EX 999");
+  Configure(*this, "maxmemory 1gb maxmemory-policy allkeys-lru");
+  // The pause begins while the victims wait for their turn.
+  RespClient blocker = Connect();
+  log.HoldTurns();
+  blocker.Send("DEL other");
+  Pass(5);
+  Configure(*this, "maxmemory 1");
+  Pass(5);
+  EXPECT_EQ(Ask("CLIENT PAUSE 600000 WRITE"), "OK");
+  log.Release();
+  Pass(3 * kRoundMs);
+  EXPECT_EQ(Ask("DBSIZE\nCLIENT UNPAUSE"), "3, OK");
   Pass(kRoundMs);
   EXPECT_EQ(Ask("DBSIZE"), "0");
 }
@@ -710,18 +882,34 @@ SIM_TEST(EvictionTest, TheOptionsHaveTheMeaningsOfRedis) {
   EXPECT_EQ(Info(*this, "maxmemory"), 0u) << "noeviction has no limit";
 }
 
-SIM_TEST(EvictionTest, APolicyThatSparesNoDatabaseGetsAWarning) {
-  const auto warns = HasSubstr("may evict the keys of every database");
-  Limit(*this, "volatile-lru");
-  Pass(kRoundMs);
-  EXPECT_THAT(Ask("INFO") + logged, Not(warns));
+SIM_TEST(EvictionTest, SparedDataAboveTheLimitIsReportedAndDisplacesNothing) {
+  const auto reports = testing::ContainsRegex("eviction spares .* name it in maxmemory-databases");
+  const auto alarms = HasSubstr("the disk is running low");
+  const auto push = [this](int jobs) {
+    std::string lines = "PING";
+    for (int i = 0; i < jobs; ++i) lines += fmt::format("\nRPUSH q{} {}", i % 9, Filler());
+    Ask(lines);
+    Pass(3 * kRoundMs);
+  };
   Limit(*this, "allkeys-lfu");
-  Pass(kRoundMs);
-  EXPECT_THAT(logged, warns);
-  EXPECT_THAT(Ask("INFO"), testing::AllOf(warns, HasSubstr("maxmemory_policy:allkeys-lfu"),
-                                          HasSubstr("maxmemory:200000\r")));
-  Configure(*this, "maxmemory-databases 0,1");
-  EXPECT_THAT(Ask("INFO"), Not(warns));
+  Fill(*this, 'k', 190);
+  push(150);
+  EXPECT_THAT(Ask("INFO") + logged, Not(reports));
+  const std::uint64_t waits = Info(*this, "eviction_waits");
+  push(450);
+  EXPECT_NEAR(static_cast<double>(Info(*this, "spared_bytes")), 600 * 971, 1000);
+  EXPECT_EQ(Info(*this, "evicted_keys"), 0u);
+  EXPECT_EQ(Info(*this, "eviction_waits"), waits);
+  EXPECT_THAT(logged, reports);
+  EXPECT_THAT(Ask("INFO"), testing::AllOf(reports, Not(alarms), HasSubstr("maxmemory:200000\r"),
+                                          HasSubstr("maxmemory_policy:allkeys-lfu")));
+  fs.LimitSpace(10u << 20);
+  EXPECT_THAT(Ask("INFO"), testing::AllOf(reports, alarms));
+
+  Configure(*this, "maxmemory-databases 0");  // The remedy works.
+  Pass(3 * kRoundMs);
+  EXPECT_THAT(Ask("INFO"), Not(reports));
+  EXPECT_LT(StoredBytes(*this), kLimit * 103 / 100);
 }
 
 }  // namespace

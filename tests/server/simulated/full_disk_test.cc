@@ -88,7 +88,7 @@ SIM_TEST(FullDiskTest, ARemovalAdmitsNoNewDataBesideIt) {
 SIM_TEST(FullDiskTest, EvictionGoesOn) {
   Ask(kFill);
   ExhaustQuota(*this);
-  ASSERT_EQ(Ask("CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru"), "OK");
+  ASSERT_EQ(Ask("CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru maxmemory-databases 0"), "OK");
   Pass(100);
   EXPECT_EQ(Ask("DBSIZE"), "0");
 }

@@ -228,7 +228,9 @@ Status PurgeStep(Call& call) {
 Result<bool> EvictBody(Call& call, std::string_view key) {
   ASSIGN_OR_RETURN(const Found value, call.InspectKey(key));
   if (!value || !value->is_metadata ||
-      !call.shard().cache->options()->Covers(key, value->expires_at_ms))
+      call.shard().cache->options()->TreatmentOf(
+          {key, value->bytes, value->expires_at_ms, /*is_metadata=*/true}) !=
+          KeyTreatment::kEvictable)
     return false;
   // This collection does not count as stored, so it leaves the metadata to the caller.
   types::Collection body(call.records(), key, types::Type::kHash);

@@ -4,10 +4,12 @@
 #include <span>
 #include <utility>
 
+#include "search/write/document_size.h"
 #include "service/eviction/access_table.h"
 #include "service/service.h"
 #include "types/body_keys.h"
 #include "types/metadata.h"
+#include "types/packed_size.h"
 
 namespace beachdb::service {
 namespace {
@@ -43,17 +45,38 @@ void VisitKeyChanges(std::span<const Change> changes, const auto& visit) {
   }
 }
 
-bool PutsCachedKey(const EvictionOptions& options, const Change& change) {
-  return change.what == Change::What::kPut && options.Covers(change.key, change.expires_at_ms);
+types::Record RecordOfPut(const Change& put) {
+  return {put.key, put.value, put.expires_at_ms, put.is_metadata};
+}
+
+KeyTreatment TreatmentAfter(const EvictionOptions& options, const Change& change) {
+  return change.what == Change::What::kPut ? options.TreatmentOf(RecordOfPut(change))
+                                           : KeyTreatment::kIgnored;
+}
+
+std::uint64_t BytesPutIntoIndexes(std::span<const Change> changes) {
+  std::uint64_t bytes = 0;
+  for (const Change& change : changes) {
+    if (change.what == Change::What::kPut)
+      bytes += search::IndexedSizeOfPut(change.key, change.value);
+  }
+  return bytes;
+}
+
+bool ResizesUnwrittenKeys(const Change& change) {
+  return change.what <= Change::What::kDeleteRange && !IsClientKey(change.key) &&
+         search::ResizesDocuments(change.key, change.what == Change::What::kPut);
 }
 
 CacheWrite CacheWriteOf(const EvictionOptions& options, const Change& change,
                         std::uint64_t body_bytes) {
   if (change.what == Change::What::kDeleteRange)
     return {{std::string(change.key)}, std::string(change.value)};
-  if (!PutsCachedKey(options, change)) return {{std::string(change.key)}};
-  CacheWrite write{
-      CachedKey::Of({change.key, change.value, change.expires_at_ms, change.is_metadata})};
+  const KeyTreatment treatment = TreatmentAfter(options, change);
+  if (treatment == KeyTreatment::kIgnored) return {{std::string(change.key)}};
+  CacheWrite write{.key = CachedKey::Of(RecordOfPut(change)),
+                   .treatment = treatment,
+                   .is_collection = change.is_metadata};
   if (write.key.body_elements) write.key.bytes += body_bytes;
   return write;
 }
@@ -74,11 +97,12 @@ void TrackAccesses(AccessTable& table, const EvictionOptions& options) {
 }  // namespace
 
 CachedKey CachedKey::Of(const types::Record& record) {
-  CachedKey key{std::string(record.key), CachedSize(record.key, record.value.size()),
+  CachedKey key{std::string(record.key), CachedSize(record.key, types::PackedRecordSize(record)),
                 record.expires_at_ms};
   if (!record.is_metadata) return key;
   // Metadata that cannot be decoded counts like a string. The sweeper finds its body later.
-  const Result<types::Metadata> metadata = types::DecodeMetadata(record.value);
+  std::string_view bytes = record.value;
+  const Result<types::Metadata> metadata = types::DecodeMetadataHeader(bytes);
   if (metadata.ok() && metadata->id != 0) key.body_elements = metadata->count;
   return key;
 }
@@ -90,6 +114,11 @@ std::uint64_t BoundedCache::BatchBytes(std::uint64_t limit) {
 BoundedCache::BoundedCache(Shard& shard)
     : shard_(shard), basis_{std::make_shared<const EvictionOptions>()} {
   SetOptions(EvictionOptions::Of(shard.service.settings));
+}
+
+bool BoundedCache::is_suspended() const {
+  return shard_.is_following != 0 ||
+         shard_.service.pause.IsActive(shard_.service.clock.MonotonicNanos());
 }
 
 std::shared_ptr<const EvictionOptions> BoundedCache::options() const {
@@ -127,18 +156,19 @@ void BoundedCache::Wake() const {
 // ---- for the sequencer --------------------------------------------------------------------------
 
 bool BoundedCache::Admit(WriteSet& writes, WriteSet::Mark mark) {
-  if (shard_.is_following != 0) return true;
   MutexLock lock(mu_);
   const EvictionOptions& options = *basis_.options;
   std::uint64_t bytes = 0;
-  VisitKeyChanges(std::span(writes.changes()).subspan(mark.changes),
-                  [&](const Change& change, std::uint64_t body_bytes) {
-                    if (change.purpose != Change::Purpose::kRemoval && !change.is_cleanup &&
-                        PutsCachedKey(options, change))
-                      bytes += CachedSize(change.key, change.value.size() + body_bytes);
-                  });
+  const auto changes = std::span(writes.changes()).subspan(mark.changes);
+  VisitKeyChanges(changes, [&](const Change& change, std::uint64_t body_bytes) {
+    if (change.purpose != Change::Purpose::kRemoval && !change.is_cleanup &&
+        TreatmentAfter(options, change) == KeyTreatment::kEvictable)
+      bytes += CachedSize(change.key, change.value.size() + body_bytes);
+  });
   if (bytes == 0 || !wake_) return true;
-  if (credit_ <= UncommittedCacheBytes(writes) || backlog_.memory > kBacklogToWait) return false;
+  if (credit_ <= UncommittedCacheBytes(writes) || backlog_.memory > kBacklogToWait)
+    return is_suspended();
+  if (shard_.indexes != nullptr) bytes += BytesPutIntoIndexes(changes);
   writes.cache_bytes += bytes;
   return true;
 }
@@ -174,7 +204,9 @@ void BoundedCache::NoteCommitted(const WriteSet& writes) {
                       backlog.memory > kBacklogToWake || !held_.empty();
   backlog_ = std::move(backlog);
   if (is_due && !offer_) Wake();
-  if (backlog_.memory > kBacklogToDrop) EndEpoch();
+  if (backlog_.memory > kBacklogToDrop ||
+      std::ranges::any_of(writes.changes(), ResizesUnwrittenKeys))
+    EndEpoch();
 }
 
 void BoundedCache::Invalidate() {
@@ -186,7 +218,7 @@ void BoundedCache::Invalidate() {
 std::vector<CachedKey> BoundedCache::VictimsOf(std::string_view ticket, WriteSet& writes) const {
   MutexLock lock(mu_);
   if (!offer_ || offer_->ticket != ticket || offer_->basis != basis_ || are_options_changing() ||
-      shard_.is_following != 0)
+      is_suspended())
     return {};
   KeyIndex written;
   std::vector<CachedKey> victims = offer_->victims;

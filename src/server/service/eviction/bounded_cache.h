@@ -29,9 +29,9 @@ namespace beachdb::service {
 
 struct Shard;
 
-// Describes a key that may be evicted.
+// Describes a key that may be evicted, or one that is spared.
 struct CachedKey {
-  // The result's size does not include the body.
+  // The result's size includes neither the body nor the records of indexes.
   static CachedKey Of(const types::Record& record);
 
   std::string name;  // as it is stored
@@ -44,6 +44,8 @@ struct CacheWrite {
   // The size is 0 if the key has left the cache. Of a body, it includes only the written bytes.
   CachedKey key;
   std::string range_end = {};  // If it is not empty, the keys in [key.name, range_end) are deleted.
+  KeyTreatment treatment = KeyTreatment::kIgnored;
+  bool is_collection = false;
 };
 
 class BoundedCache {
@@ -89,6 +91,8 @@ class BoundedCache {
 
   bool is_on() const { return is_on_; }
   bool are_options_changing() const { return option_changes_ != 0; }
+  // Returns whether a migration or CLIENT PAUSE holds eviction back. No writer waits for it then.
+  bool is_suspended() const;
   std::shared_ptr<const EvictionOptions> options() const EXCLUDES(mu_);
   void SetOptions(EvictionOptions options) EXCLUDES(mu_);
   // Returns the error of the evictor's latest step, or OK.

@@ -22,17 +22,26 @@ void CacheShares::SetShards(const std::vector<cluster::ShardNumber>& shards) {
 }
 
 void CacheShares::NoteSize(cluster::ShardNumber shard, std::uint64_t bytes) {
+  Note(shard, &Sizes::evictable, bytes);
+}
+
+void CacheShares::NoteSpared(cluster::ShardNumber shard, std::uint64_t bytes) {
+  Note(shard, &Sizes::spared, bytes);
+}
+
+void CacheShares::Note(cluster::ShardNumber shard, std::uint64_t Sizes::*kind,
+                       std::uint64_t bytes) {
   MutexLock lock(mu_);
   if (!cluster::IsShardNumber(shard) || (bytes == 0 && !sizes_.contains(shard))) return;
   bytes = std::min(bytes, UINT64_MAX / cluster::kSlots);  // The sums and products then fit.
-  if (std::exchange(sizes_[shard], bytes) != bytes) UpdateClaims();
+  if (std::exchange(sizes_[shard].*kind, bytes) != bytes) UpdateClaims();
 }
 
 void CacheShares::UpdateClaims() {
   total_ = 0;
   for (Claim& claim : claims_) {
     if (const auto size = sizes_.find(claim.shard); size != sizes_.end())
-      claim.bytes = size->second;
+      claim.bytes = size->second.evictable;
     total_ += claim.bytes;
   }
   std::ranges::sort(claims_, [](const Claim& a, const Claim& b) {
@@ -43,7 +52,7 @@ void CacheShares::UpdateClaims() {
 std::optional<std::uint64_t> CacheShares::SizeOf(cluster::ShardNumber shard) const {
   MutexLock lock(mu_);
   const auto size = sizes_.find(shard);
-  return size != sizes_.end() ? std::optional(size->second) : std::nullopt;
+  return size != sizes_.end() ? std::optional(size->second.evictable) : std::nullopt;
 }
 
 bool CacheShares::has_sizes() const {
@@ -54,6 +63,22 @@ bool CacheShares::has_sizes() const {
 std::uint64_t CacheShares::total() const {
   MutexLock lock(mu_);
   return total_;
+}
+
+std::uint64_t CacheShares::SparedOf(cluster::ShardNumber shard) const {
+  MutexLock lock(mu_);
+  const auto size = sizes_.find(shard);
+  return size != sizes_.end() ? size->second.spared : 0;
+}
+
+std::uint64_t CacheShares::spared_total() const {
+  MutexLock lock(mu_);
+  std::uint64_t bytes = 0;
+  for (const Claim& claim : claims_) {
+    if (const auto size = sizes_.find(claim.shard); size != sizes_.end())
+      bytes += size->second.spared;
+  }
+  return bytes;
 }
 
 std::uint64_t CacheShares::LimitOf(cluster::ShardNumber shard, std::uint64_t limit) const {

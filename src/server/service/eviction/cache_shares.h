@@ -27,11 +27,15 @@ class CacheShares {
   void SetShards(const std::vector<cluster::ShardNumber>& shards) EXCLUDES(mu_);
   // Notes the evictable bytes of a shard, which may be one that SetShards has yet to name.
   void NoteSize(cluster::ShardNumber shard, std::uint64_t bytes) EXCLUDES(mu_);
+  // Notes the bytes of a shard's spared keys. They do not affect the division.
+  void NoteSpared(cluster::ShardNumber shard, std::uint64_t bytes) EXCLUDES(mu_);
 
-  // Returns nullopt if the shard has never had evictable bytes.
+  // Returns nullopt if the shard has never had evictable or spared bytes.
   std::optional<std::uint64_t> SizeOf(cluster::ShardNumber shard) const EXCLUDES(mu_);
   bool has_sizes() const EXCLUDES(mu_);
   std::uint64_t total() const EXCLUDES(mu_);
+  std::uint64_t SparedOf(cluster::ShardNumber shard) const EXCLUDES(mu_);
+  std::uint64_t spared_total() const EXCLUDES(mu_);
   // Returns the shard's part of `limit`, which is 0 only if `limit` is. The part depends on the
   // shard's own size, so note a new size first.
   std::uint64_t LimitOf(cluster::ShardNumber shard, std::uint64_t limit) const EXCLUDES(mu_);
@@ -43,10 +47,17 @@ class CacheShares {
     std::uint64_t bytes = 0;
   };
 
+  struct Sizes {
+    std::uint64_t evictable = 0;
+    std::uint64_t spared = 0;
+  };
+
+  void Note(cluster::ShardNumber shard, std::uint64_t Sizes::*kind, std::uint64_t bytes)
+      EXCLUDES(mu_);
   void UpdateClaims() REQUIRES(mu_);
 
   mutable Mutex mu_;
-  std::map<cluster::ShardNumber, std::uint64_t> sizes_ GUARDED_BY(mu_);
+  std::map<cluster::ShardNumber, Sizes> sizes_ GUARDED_BY(mu_);
   // The shards that exist, in ascending order of their bytes per slot.
   std::vector<Claim> claims_ GUARDED_BY(mu_) = std::vector<Claim>(1);
   std::uint64_t total_ GUARDED_BY(mu_) = 0;

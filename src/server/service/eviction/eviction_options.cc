@@ -9,11 +9,23 @@
 #include "service/errors.h"
 #include "service/keyspace.h"
 #include "service/settings.h"
+#include "types/packed_size.h"
+#include "types/string/string.h"
 
 namespace beachdb::service {
 namespace {
 
 constexpr std::uint16_t kEveryDatabase = (1u << kDatabases) - 1;
+
+// Job queues keep their state in collections and counters, and give those no TTL.
+bool LooksLikeCachedValue(const types::Record& record) {
+  if (!record.is_metadata) return !types::IsIntegerText(record.value);
+  if (!types::IsChunkedString(record)) return false;
+  // A tiny inline-size can put an integer into chunks.
+  std::string_view bytes = record.value;
+  const Result<types::Metadata> metadata = types::DecodeMetadataHeader(bytes);
+  return metadata.ok() && metadata->count > types::kIntegerTextBytesMax;
+}
 
 }  // namespace
 
@@ -36,7 +48,8 @@ Result<std::uint16_t> ParseEvictedDatabases(std::string_view text) {
 }
 
 std::uint64_t CachedSize(std::string_view stored_key, std::uint64_t value_bytes) {
-  constexpr std::uint64_t kOverheadBytes = 64;
+  // Redis and Valkey need at least this much for a key's object and its place in their table.
+  constexpr std::uint64_t kOverheadBytes = 24;
   return ClientKey(stored_key).size() + value_bytes + kOverheadBytes;
 }
 
@@ -49,6 +62,7 @@ EvictionOptions EvictionOptions::Of(const Settings& settings) {
           .order = static_cast<EvictionOrder>(is_volatile ? index - kAllKeysPolicies : index),
           .needs_ttl = is_volatile,
           .databases = ParseEvictedDatabases(settings.maxmemory_databases).value(),
+          .names_databases = !settings.maxmemory_databases.empty(),
           .exempt = JobOptions::Of(settings).queues};
 }
 
@@ -56,23 +70,18 @@ bool EvictionOptions::IsInDatabases(std::string_view key) const {
   return IsClientKey(key) && HasDatabase(DatabaseOf(key));
 }
 
-bool EvictionOptions::Covers(std::string_view key, std::uint64_t expires_at_ms) const {
-  return is_on() && IsInDatabases(key) && (expires_at_ms != 0 || !needs_ttl) &&
-         !exempt.Matches(ClientKey(key));
+KeyTreatment EvictionOptions::TreatmentOf(const types::Record& record) const {
+  const bool has_ttl = record.expires_at_ms != 0;
+  if (!is_on() || !IsInDatabases(record.key) || (needs_ttl && !has_ttl) ||
+      exempt.Matches(ClientKey(record.key)))
+    return KeyTreatment::kIgnored;
+  return has_ttl || names_databases || LooksLikeCachedValue(record) ? KeyTreatment::kEvictable
+                                                                    : KeyTreatment::kSpared;
 }
 
 bool EvictionOptions::CoversSameKeys(const EvictionOptions& other) const {
   return is_on() == other.is_on() && needs_ttl == other.needs_ttl && databases == other.databases &&
-         exempt.text() == other.exempt.text();
-}
-
-std::optional<std::string> EvictionOptions::Warning() const {
-  if (!is_on() || needs_ttl || databases != kEveryDatabase) return std::nullopt;
-  return fmt::format(
-      "maxmemory-policy {} may evict the keys of every database, including sessions, locks and "
-      "the queues that job-queues does not name; set maxmemory-databases to the databases that "
-      "hold only a cache",
-      policy);
+         names_databases == other.names_databases && exempt.text() == other.exempt.text();
 }
 
 }  // namespace beachdb::service
