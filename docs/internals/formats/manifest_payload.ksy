@@ -40,7 +40,31 @@ types:
             26: added_value_table
             28: dropped_references
             29: flushed_logs
+            31: required_logs
+            33: varint  # edit count
+            35: clock
         doc: 2 is the name of the comparator.
+  required_logs:
+    seq:
+      - id: newest_log
+        type: varint
+      - id: durable_seqno
+        type: varint
+      - id: logs
+        type: required_log
+        repeat: eos
+  required_log:
+    seq:
+      - id: number
+        type: varint
+      - id: min_size
+        type: varint
+  clock:
+    seq:
+      - id: kind
+        type: u1
+      - id: horizon
+        type: varint
   flushed_logs:
     seq:
       - id: first_covered

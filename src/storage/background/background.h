@@ -76,6 +76,8 @@ class Background {
   void PrepareLog(std::shared_ptr<LogWriter> current) {
     log_preparer_.Schedule(std::move(current));
   }
+  // Records in the manifest, soon, that the writes up to `seqno` are durable.
+  void RecordDurable(Seqno seqno) { log_preparer_.RecordDurable(seqno); }
   bool IsPreparingLog() const { return log_preparer_.is_behind(); }
 
   // Waits until fewer than `count` sealed memtables are waiting to be flushed. Returns an error if

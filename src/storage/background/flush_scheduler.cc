@@ -160,7 +160,7 @@ Result<JobResult> FlushScheduler::WriteTables(const MemTableRun& run, std::uint6
   // not allow this for a memtable that was recovered from the WAL. The application may not have
   // installed its own clock yet, so values could be removed too early.
   const bool recovered = jobs_.logs != nullptr && run.log == nullptr;
-  if (run.table->has_expiring() && !recovered) engine.expiry.Use();
+  if (run.table->has_expiring() && !recovered) engine.expiry.NoteWritten();
   const TableOptions table{.block_size = engine.options.block_size,
                            .filter_bits_per_key = engine.options.filter_bits_per_key,
                            .compression = Compression::kNone};
@@ -194,6 +194,7 @@ Status FlushScheduler::Install(const MemTableRun& run, JobResult written, std::u
     using Disk = RetainedLogs::Disk;
     engine.retained_logs.Seal(*run.log, engine.reserve.held() ? Disk::kHasSpace : Disk::kFull);
   }
+  engine.expiry.Observe();
   CrashPoint("flush_after_file_sync");                 // FAILPOINT: flush_after_file_sync
   Status installed = ErrorPoint("sst_publish_error");  // FAILPOINT: sst_publish_error
   if (installed.ok())

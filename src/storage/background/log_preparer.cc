@@ -7,6 +7,12 @@
 #include "base/try.h"
 
 namespace beachdb {
+namespace {
+
+// The minimum time between two edits that record the durable seqno. Each costs a sync.
+constexpr std::uint64_t kRecordIntervalNanos = 500'000'000;
+
+}  // namespace
 
 void LogPreparer::Schedule(std::shared_ptr<LogWriter> current) {
   if (jobs_.logs == nullptr) return;
@@ -35,6 +41,7 @@ void LogPreparer::PrepareTask(LogWriter* current) {
     if (current != nullptr) RETURN_IF_ERROR(current->PrewriteAhead(hold));
     return jobs_.logs->Prepare();
   });
+  Record(jobs_.logs->prepared_number(), 0);
   jobs_.health.RecordLogPreparation(std::move(prepared));
   jobs_.health.EmitMessages();
   MutexLock lock(mu_);
@@ -43,9 +50,45 @@ void LogPreparer::PrepareTask(LogWriter* current) {
   ended_.NotifyAll();
 }
 
+void LogPreparer::RecordDurable(Seqno seqno) {
+  if (jobs_.logs == nullptr) return;
+  // Without memory, the next call tries again.
+  static_cast<void>(CatchOutOfMemory("the recording of the WAL", [&] {
+    if (!MayRecord() || !jobs_.tree.HasUnrecordedLogs(seqno)) return OkStatus();
+    MutexLock lock(mu_);
+    if (jobs_.stop.load()) return OkStatus();
+    const std::uint64_t now = jobs_.engine.clock.MonotonicNanos();
+    if (is_recording_ || now < record_at_) {
+      // No further write may follow, so the timer must call this function again.
+      jobs_.engine.idle.RemindIn(IdleTimer::kReminderNanos);
+      return OkStatus();
+    }
+    jobs_.executor.Schedule(Lane::kLog, [this, seqno] { RecordTask(seqno); });
+    is_recording_ = true;
+    record_at_ = now + kRecordIntervalNanos;
+    return OkStatus();
+  }));
+}
+
+void LogPreparer::RecordTask(Seqno durable_seqno) {
+  Record(0, durable_seqno);
+  jobs_.health.EmitMessages();
+  MutexLock lock(mu_);
+  is_recording_ = false;
+  ended_.NotifyAll();
+}
+
+// A full disk is no error here. Its remaining space is left to the flushes, which soon move the
+// writes into tables, and a writer that needs a permission for its WAL file writes that itself.
+void LogPreparer::Record(std::uint64_t prepared, Seqno durable_seqno) {
+  const Status recorded = jobs_.health.Survive(
+      [&] { return MayRecord() ? jobs_.tree.RecordLogs(prepared, durable_seqno) : OkStatus(); });
+  if (!recorded.ok() && MayBeInstalled(recorded.error())) jobs_.health.Poison(recorded.error());
+}
+
 void LogPreparer::AwaitStopped() {
   MutexLock lock(mu_);
-  while (tasks_ > 0) jobs_.executor.Wait(mu_, ended_);
+  while (tasks_ > 0 || is_recording_) jobs_.executor.Wait(mu_, ended_);
 }
 
 }  // namespace beachdb

@@ -122,7 +122,7 @@ void SpaceReclaimer::SpaceTask() {
 
 void SpaceReclaimer::WatchSpace() {
   ExpiryClock& expiry = jobs_.engine.expiry;
-  if (jobs_.tree.TakeCurrent()->active->has_expiring()) expiry.Use();
+  if (jobs_.tree.TakeCurrent()->active->has_expiring()) expiry.NoteWritten();
   const std::uint64_t horizon = expiry.Horizon();
   const std::uint64_t now = expiry.InUseNow();
   const std::uint64_t tables_due = NoteExpiries(*jobs_.tree.version(), horizon);

@@ -162,6 +162,8 @@ Status Engine::Start() {
                                          options.direct_reads ? IoMode::kDirect : IoMode::kBuffered,
                                          context_.logger, *executor_, options);
   tree_ = std::make_unique<LsmTree>(std::move(manifest), *tables_);
+  context_.expiry.Resume(tree_->manifest_state().clock);
+  tree_->RecordClock(context_.expiry);
   RETURN_IF_ERROR(context_.retained_logs.Load(tree_->manifest_state().log_number));
   Result<Recovered> recovered = ReplayLogs(context_, *executor_, *tree_);
   if (!recovered.ok()) return WithSuspect(recovered.error(), torn);
@@ -187,10 +189,12 @@ Status Engine::Start() {
       *executor_,
       [this] {
         write_path_->FlushWhenIdle();
+        write_path_->RecordDurable();
         background_->UseIdleTime();
       },
       [this] {
         if (background_->WantsFlush() || !context_.reserve.held()) write_path_->FlushWhenIdle();
+        write_path_->RecordDurable();
         background_->CheckSpace();
       });
   background_->Kick();
@@ -224,8 +228,6 @@ Status Engine::Close() {
   CrashPoint("close_after_flush");  // FAILPOINT: close_after_flush
   // After a successful flush, all data is in tables, so the remaining WAL files can be removed.
   if (flushed.ok() && !background_->poisoned()) {
-    const MemTableRun& active = tree_->active();
-    if (active.table->empty() && active.log != nullptr) logs_->TakeBack(*active.log);
     if (logs_ != nullptr) logs_->RemoveSpares();
     context_.reserve.Trim();
   }
@@ -258,6 +260,14 @@ Engine::~Engine() {
   logs_.reset();
   executor_.reset();
   tables_.reset();
+}
+
+void Engine::SetClock(std::function<Moment()> read) {
+  context_.expiry.Set(std::move(read));
+  context_.idle.RemindIn(IdleTimer::kReminderNanos);
+  if (write_path_ == nullptr) return;
+  context_.expiry.Observe();
+  write_path_->RecordDurable();  // The edit also stores the clock.
 }
 
 Status Engine::SetMemoryBudget(std::size_t bytes) {
@@ -360,7 +370,9 @@ Status Engine::SyncWal() {
   if (logs_ == nullptr) return Flush();  // without a WAL, only a flush makes writes durable
   Writer writer;
   writer.kind = WriterKind::kSync;
-  return write_path_->Write(writer);
+  Status synced = write_path_->Write(writer);
+  context_.idle.RemindIn(IdleTimer::kReminderNanos);  // The reminder records the durable seqno.
+  return synced;
 }
 
 Status Engine::Flush() {

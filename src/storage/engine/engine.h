@@ -121,10 +121,7 @@ class Engine {
   Snapshot TakeSnapshot();
   void ReleaseSnapshot(const Snapshot& snapshot);
 
-  void SetClock(std::function<Moment()> read) {
-    context_.expiry.Set(std::move(read));
-    context_.idle.RemindIn(IdleTimer::kReminderNanos);
-  }
+  void SetClock(std::function<Moment()> read);
 
   Status SetMemoryBudget(std::size_t bytes) EXCLUDES(budget_mu_);
 

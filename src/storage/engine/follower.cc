@@ -27,7 +27,7 @@ namespace beachdb {
 
 Status Follower::Start() {
   MutexLock lock(mu_);
-  return Load(tree_.manifest_state().log_number);
+  return Load(tree_.manifest_state());
 }
 
 Status Follower::Advance() {

@@ -75,9 +75,9 @@ class Follower {
   // The WAL records that a refresh has found, by the number of their file.
   using Collected = std::map<std::uint64_t, std::vector<LogRecord>>;
 
-  // The next three methods are defined in open_read_only.cc. `lowest_log` is the log number of a
-  // manifest that was read after the attempt began.
-  Status Load(std::uint64_t lowest_log) REQUIRES(mu_);
+  // The next three methods are defined in open_read_only.cc. `first` is the state of a manifest
+  // that was read after the attempt began.
+  Status Load(const ManifestState& first) REQUIRES(mu_);
   Status Reload() REQUIRES(mu_);
   // Opens the tables of `version` that are not held yet.
   Status HoldTables(const Version& version) REQUIRES(mu_);

@@ -16,7 +16,7 @@
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "manifest/manifest_dump.h"
-#include "wal/log_recovery.h"
+#include "recovery/checked_logs.h"
 
 namespace beachdb {
 namespace {
@@ -134,9 +134,9 @@ Status CheckLogs(EngineContext& context, LsmTree& tree, VerifyReport& report) {
   for (int look = 1;; ++look) {
     const std::vector<std::uint64_t> logs = tree.LogNumbers();
     if (logs.empty()) return OkStatus();
-    const auto read = RecoverLogs(
-        context.fs, context.directory, context.database, logs, tree.manifest_state().last_seqno,
-        silent, [](Seqno, std::uint64_t, std::string_view) { return OkStatus(); });
+    const auto read = RecoverCheckedLogs(
+        context.fs, context.directory, context.database, tree.manifest_state(), logs, silent,
+        [](Seqno, std::uint64_t, std::string_view) { return OkStatus(); });
     if (read.ok()) {
       report.files += logs.size();
       report.bytes += read->bytes;

@@ -23,7 +23,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -39,12 +38,12 @@
 #include "format/identity.h"
 #include "format/text_line.h"
 #include "manifest/manifest.h"
+#include "recovery/checked_logs.h"
 #include "recovery/database_directory.h"
 #include "recovery/file_owner.h"
 #include "recovery/recovery.h"
 #include "recovery/replay.h"
 #include "tree/sizes.h"
-#include "wal/log_recovery.h"
 
 namespace beachdb {
 namespace {
@@ -153,12 +152,6 @@ Status CheckSameDatabase(EngineContext& context) {
   return database == context.database ? OkStatus() : DatabaseReplaced();
 }
 
-std::set<std::uint64_t> TablesOf(const ManifestState& state) {
-  std::set<std::uint64_t> numbers;
-  for (const FileRef& file : state.version->AllFiles()) numbers.insert(file->number);
-  return numbers;
-}
-
 // Returns an error if a table or a manifest edit has been lost. The check can report a false error
 // while another process is adding and removing tables. An error is therefore ignored if the
 // manifest has changed in the meantime. Ignoring it is safe, because the other process made the
@@ -167,9 +160,19 @@ Status CheckNothingLost(EngineContext& context, const Manifest& manifest) {
   const Status checked = CheckTables(context, manifest);
   if (checked.ok()) return checked;
   ASSIGN_OR_RETURN(const std::unique_ptr<Manifest> now, ReadManifestAgain(context));
-  const bool changed = now->state().log_number != manifest.state().log_number ||
-                       TablesOf(now->state()) != TablesOf(manifest.state());
+  const bool changed = now->file_number() != manifest.file_number() || now->end() != manifest.end();
   return changed ? OkStatus() : checked;
+}
+
+// Returns the state against which the copies of the WAL files are checked. The manifest was
+// `before` when the copying began, and `after` when it had ended. The copies may lack the files and
+// writes that the writer has recorded in between.
+ManifestState StateOfCopies(const ManifestState& before, ManifestState after) {
+  if (after.required_logs == nullptr) return after;
+  RequiredLogs required = before.required_logs != nullptr ? *before.required_logs : RequiredLogs();
+  required.newest = after.required_logs->newest;
+  after.required_logs = std::make_shared<const RequiredLogs>(std::move(required));
+  return after;
 }
 
 }  // namespace
@@ -237,12 +240,12 @@ Status Follower::Reload() {
   RETURN_IF_ERROR(CheckSameDatabase(context_));
   ASSIGN_OR_RETURN(const std::unique_ptr<Manifest> first, ReadManifestAgain(context_));
   if (first->state().last_seqno < tree_.manifest_state().last_seqno) return DatabaseReplaced();
-  return Load(first->state().log_number);
+  return Load(first->state());
 }
 
-Status Follower::Load(std::uint64_t lowest_log) {
+Status Follower::Load(const ManifestState& first) {
   LogCopies copies(files_, context_.blocks);
-  ASSIGN_OR_RETURN(HeldLogs logs, HoldLogs(context_, files_, lowest_log));
+  ASSIGN_OR_RETURN(HeldLogs logs, HoldLogs(context_, files_, first.log_number));
   copies.Charge();
   ASSIGN_OR_RETURN(const std::unique_ptr<Manifest> manifest, ReadManifestAgain(context_));
   const ManifestState& state = manifest->state();
@@ -260,11 +263,11 @@ Status Follower::Load(std::uint64_t lowest_log) {
   Replay replay(context_, executor_, tree_, logs.held, Replay::Target::kMemTables);
   ASSIGN_OR_RETURN(
       const RecoveryReport report,
-      RecoverLogs(files_, context_.directory, context_.database, logs.held, state.last_seqno,
-                  context_.logger,
-                  [&](Seqno first, std::uint64_t applied_index, std::string_view batch) {
-                    return replay.Apply(first, applied_index, batch);
-                  }));
+      RecoverCheckedLogs(files_, context_.directory, context_.database, StateOfCopies(first, state),
+                         logs.held, context_.logger,
+                         [&](Seqno first, std::uint64_t applied_index, std::string_view batch) {
+                           return replay.Apply(first, applied_index, batch);
+                         }));
   RETURN_IF_ERROR(replay.Finish());
   memtables_ = replay.TakeHeld();
   for (MemTableRun& run : memtables_) run.log_number = 0;

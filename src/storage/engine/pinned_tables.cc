@@ -11,7 +11,9 @@ PinnedTables::PinnedTables(EngineContext& context, LsmTree& tree) : context_(&co
     hold_ = tree.TakeCurrent();
     state_ = tree.manifest_state();
   } while (hold_->version != state_.version);
-  state_.flushed_logs = nullptr;  // A copy of the tables has no WAL files.
+  // A copy of the tables has no WAL files.
+  state_.flushed_logs = nullptr;
+  if (state_.required_logs != nullptr) state_.required_logs = std::make_shared<RequiredLogs>();
   file_number_ = tree.NewFileNumber();
 }
 

@@ -1,4 +1,5 @@
-// Tests that files which are missing for one open are not destroyed when they return.
+// Tests that files which are missing for one open are not destroyed when they return. A
+// database opens without a WAL file only if a release up to 0.5.0 has written its MANIFEST.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -9,6 +10,11 @@
 
 #include "base/random.h"
 #include "beachdb/db.h"
+#include "format/current.h"
+#include "format/file_names.h"
+#include "format/identity.h"
+#include "manifest/manifest.h"
+#include "manifest/manifest_reader.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
 #include "tests/support/campaign_seeds.h"
@@ -38,7 +44,16 @@ class ReturningFilesTest : public testing::Test {
     for (const auto& file : files)
       EXPECT_TRUE(disk_.WriteFileSynced("/db/" + file.first, file.second).ok());
   }
-  // Opens the database, writes `key`, and leaves the files of a killed process.
+  // Rewrites the MANIFEST without its record of the WAL files, as release 0.5.0 would write it.
+  void ForgetRequiredLogs() {
+    const FileIdentity identity{*DecodeIdentity(disk_.Contents("/db/IDENTITY")),
+                                *DecodeCurrent(disk_.Contents("/db/CURRENT"))};
+    LoadedManifest loaded = *LoadManifest(disk_, "/db", identity.number, identity.database);
+    loaded.state.required_logs = nullptr;
+    Return({{ManifestName(identity.number),
+             Manifest::Encode(world_.clock(), identity, loaded.state, loaded.next_file_number)}});
+  }
+  // Opens the database, writes `key`, and leaves the files of a killed process of release 0.5.0.
   void OpenAndCrash(std::string_view key) {
     Files crashed;
     {
@@ -48,6 +63,7 @@ class ReturningFilesTest : public testing::Test {
     }
     TakeAway("");
     Return(crashed);
+    ForgetRequiredLogs();
   }
 
   // Returns the names of those `files` that the directory does not hold under a set-aside name.
@@ -213,6 +229,7 @@ TEST_F(ReturningFilesTest, AfterAnyWorkAReturningLogIsKeptAndLeftoversAreRemoved
     ASSERT_EQ(missing.size(), 1u);
     const std::string& name = missing.begin()->first;
     TakeAway(name);
+    ForgetRequiredLogs();
     while (random.OneIn(3)) Work(random, "later", random.OneIn(2));
     Work(random, "latest", random.OneIn(2));
     // The returning file must not replace one with unflushed writes.

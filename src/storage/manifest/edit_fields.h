@@ -4,7 +4,7 @@
 //
 // Even tags mark required fields, so a reader must reject a file that has an even tag it does not
 // know. Odd tags mark optional fields, which a reader may skip. When you add a field, the next free
-// even tag is 30 and the next free odd tag is 31.
+// even tag is 30 and the next free odd tag is 37.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +36,9 @@ inline constexpr std::uint32_t kRemovedValues = 24;
 inline constexpr std::uint32_t kAddedValues = 26;
 inline constexpr std::uint32_t kDroppedReferences = 28;
 inline constexpr std::uint32_t kFlushedLogs = 29;
+inline constexpr std::uint32_t kRequiredLogs = 31;
+inline constexpr std::uint32_t kEditCount = 33;
+inline constexpr std::uint32_t kClock = 35;
 }  // namespace edit_tag
 
 // These functions encode and decode the facts that the manifest records for every kind of table.

@@ -80,6 +80,7 @@ Result<std::unique_ptr<Manifest>> Manifest::Create(FileSystem& fs, Clock& clock,
     }
   }
   manifest->SkipNumbersOf(names);
+  manifest->state_.edit_count = 1;
   RETURN_IF_ERROR(manifest->Rotate());
   return manifest;
 }
@@ -238,6 +239,7 @@ Status Manifest::Apply(VersionEdit edit) {
 
   RETURN_IF_ERROR(Append(payload));
   state_ = std::move(builder).Finish();
+  ++state_.edit_count;
   return OkStatus();
 }
 

@@ -301,6 +301,21 @@ void Dumper::DumpEdit(const VersionEdit& edit) const {
              .Number("values", count.values)
              .Number("value_bytes", count.bytes));
   }
+  if (const auto& required = edit.required_logs) {
+    Show(DumpLine::PartOf("wal")
+             .Number("newest_log", required->newest)
+             .Number("durable_seqno", required->durable_seqno));
+    for (const UsedLog& log : required->used) {
+      Show(DumpLine::PartOf("required").Number("log", log.number).Number("bytes", log.size));
+    }
+  }
+  if (edit.edit_count) Show(DumpLine::PartOf("count").Number("edits", *edit.edit_count));
+  if (edit.clock) {
+    constexpr std::array<std::string_view, 3> kClockNames = {"system", "near-system", "own"};
+    Show(DumpLine::PartOf("clock")
+             .Text("source", kClockNames[static_cast<std::size_t>(edit.clock->kind)])
+             .Number("horizon", edit.clock->horizon));
+  }
   if (!edit.flushed_logs) return;
   for (const LogId& log : edit.flushed_logs->logs) {
     Show(DumpLine::PartOf("flushed").Number("log", log.number));

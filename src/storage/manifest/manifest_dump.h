@@ -12,6 +12,10 @@
 //     add     level, table, bytes, entries, ..., smallest, largest, table_checksum
 //     remove_values, add_values   a value table, with its origins and its total and dead values
 //     drop_references             origin, values, value_bytes
+//     wal     newest_log, durable_seqno
+//     required   log, bytes; a WAL file that must exist
+//     count   edits, the edit count of a snapshot
+//     clock   source (system, near-system or own), horizon
 //     flushed log, the number of a WAL file whose writes have reached tables
 //   version   the same four numbers after applying the records up to `index`
 //     level   level, tables, bytes; one line for each level that is not empty

@@ -1,5 +1,6 @@
 #include "manifest/manifest_reader.h"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <optional>
@@ -109,6 +110,9 @@ Result<LoadedManifest> LoadManifestFile(FileSystem& fs, const std::string& path,
   loaded.next_file_number = builder.next_file_number();
   loaded.state = std::move(builder).Finish();
   loaded.state.features = features;
+  loaded.has_edit_count = loaded.state.edit_count != 0;
+  loaded.state.edit_count =
+      std::max<std::uint64_t>(loaded.state.edit_count, 1) + (loaded.records - snapshot_records);
   return loaded;
 }
 

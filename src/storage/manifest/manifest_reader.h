@@ -15,7 +15,8 @@ struct LoadedManifest {
   ManifestState state;
   std::uint64_t next_file_number = 1;
   std::uint64_t records = 0;
-  std::uint64_t end = 0;  // offset after the last valid record
+  bool has_edit_count = false;  // If false, state.edit_count counts only the edits of this file.
+  std::uint64_t end = 0;        // offset after the last valid record
   // describes the partly written edit after offset `end`; empty if the file ends there
   std::string torn;
   // These three fields describe the last edit in the file, which is the only edit that may not have

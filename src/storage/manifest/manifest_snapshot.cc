@@ -38,7 +38,7 @@ Status TakeSnapshotField(FieldReader& in, ManifestSnapshot& out) {
 std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_t next_file_number,
                                         std::size_t record_bytes) {
   // Split the list of tables into edits of about `record_bytes` each. The first edit also carries
-  // the log number, next file number, last seqno, durable index and flushed WAL files.
+  // all fields that do not describe a table.
   std::vector<std::string> parts;
   VersionEdit part;
   part.log_number = state.log_number;
@@ -46,6 +46,9 @@ std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_
   part.last_seqno = state.last_seqno;
   part.durable_index = state.durable_index;
   if (state.flushed_logs != nullptr) part.flushed_logs = *state.flushed_logs;
+  if (state.required_logs != nullptr) part.required_logs = *state.required_logs;
+  if (state.edit_count != 0) part.edit_count = state.edit_count;
+  if (state.clock != ClockRecord{}) part.clock = state.clock;
   std::size_t part_bytes = 0;
   const auto note_added = [&](const FileMetadata& file) {
     part_bytes += sizeof(FileMetadata) + file.smallest.size() + file.largest.size();

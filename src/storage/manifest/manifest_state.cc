@@ -22,17 +22,27 @@ Status Raise(std::string_view what, const std::optional<std::uint64_t>& to, std:
   return OkStatus();
 }
 
+bool KeepsVersion(const VersionEdit& edit) {
+  return !edit.log_number && edit.added.empty() && edit.removed.empty() &&
+         edit.added_values.empty() && edit.removed_values.empty() &&
+         edit.dropped_references.empty();
+}
+
 }  // namespace
 
 StateBuilder::StateBuilder(const ManifestState& base, std::uint64_t next_file_number)
-    : version_(*base.version), numbers_(base), next_file_number_(next_file_number) {
-  numbers_.version = nullptr;
-}
+    : version_(*base.version), numbers_(base), next_file_number_(next_file_number) {}
 
 Status StateBuilder::Apply(const VersionEdit& edit) {
   RETURN_IF_ERROR(ApplyNumbers(edit));
   for (const FileMetadata* file : AddedFiles(edit)) RETURN_IF_ERROR(CheckAgainstNumbers(*file));
   ApplyFlushedLogs(edit);
+  if (edit.required_logs) {
+    numbers_.required_logs = std::make_shared<const RequiredLogs>(*edit.required_logs);
+  }
+  if (edit.edit_count) numbers_.edit_count = *edit.edit_count;
+  if (edit.clock) numbers_.clock = *edit.clock;
+  if (!KeepsVersion(edit)) numbers_.version = nullptr;
   return version_.Apply(edit);
 }
 
@@ -78,7 +88,7 @@ Status StateBuilder::ApplyNumbers(const VersionEdit& edit) {
 
 ManifestState StateBuilder::Finish() && {
   ManifestState state = std::move(numbers_);
-  state.version = std::move(version_).Finish();
+  if (state.version == nullptr) state.version = std::move(version_).Finish();
   if (flushed_logs_) state.flushed_logs = std::make_shared<FlushedLogs>(*std::move(flushed_logs_));
   return state;
 }

@@ -20,6 +20,12 @@ struct ManifestState {
   std::uint32_t features = 0;  // incompatible feature bits of the file header; never cleared
   // The flushed WAL files that may still exist, or nullptr if the MANIFEST has no such list.
   std::shared_ptr<const FlushedLogs> flushed_logs = nullptr;
+  // This field is nullptr until a release from 0.6.0 on has used a WAL file.
+  std::shared_ptr<const RequiredLogs> required_logs = nullptr;
+  // The number of edits in this MANIFEST and its predecessors, plus 1. The count begins anew after
+  // a release up to 0.5.0 has opened the database.
+  std::uint64_t edit_count = 0;
+  ClockRecord clock = {};
 };
 
 // Applies edits to a ManifestState. This class checks each edit both before the edit is written and
@@ -35,7 +41,7 @@ struct ManifestState {
 //  - It makes a level violate the invariants in version.h.
 class StateBuilder {
  public:
-  StateBuilder() = default;
+  StateBuilder() { numbers_.version = nullptr; }
   StateBuilder(const ManifestState& base, std::uint64_t next_file_number);
 
   Status Apply(const VersionEdit& edit);
@@ -43,7 +49,8 @@ class StateBuilder {
   const Version& version() const { return version_.version(); }
   std::uint64_t next_file_number() const { return next_file_number_; }
   std::uint64_t durable_index() const { return numbers_.durable_index; }
-  // Returns the resulting state and consumes the builder.
+  // Returns the resulting state and consumes the builder. The state shares the version of the base
+  // if the edits have only changed the required WAL files or the clock.
   ManifestState Finish() &&;
 
  private:
@@ -52,7 +59,9 @@ class StateBuilder {
   Status CheckAgainstNumbers(const FileMetadata& file) const;
 
   VersionBuilder version_;
-  ManifestState numbers_;                    // holds the counters; its `version` is unused
+  // Holds the counters. Its `version` is that of the base until an edit concerns the tables or the
+  // log number, and nullptr afterwards.
+  ManifestState numbers_;
   std::optional<FlushedLogs> flushed_logs_;  // replaces the list of numbers_ if it is set
   std::uint64_t next_file_number_ = 1;
 };

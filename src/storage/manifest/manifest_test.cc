@@ -12,6 +12,7 @@
 #include "format/file_names.h"
 #include "manifest/files_test_util.h"
 #include "manifest/manifest_snapshot.h"
+#include "manifest/newer_manifest.h"
 #include "record/record_writer.h"
 #include "sim/fault_file_system.h"
 #include "tests/support/memory_file_system.h"
@@ -85,6 +86,26 @@ TEST(ManifestTest, WhatWasAppliedIsThereAfterRecovery) {
   EXPECT_EQ((*manifest)->state().durable_index, 14u);
   ASSERT_EQ((*manifest)->state().version->levels[1].size(), 1u);
   EXPECT_EQ((*manifest)->state().version->levels[1][0]->smallest, "n");
+}
+
+// A process is killed before it syncs an edit. The next one reads that edit and writes a new
+// MANIFEST, but loses power before it switches CURRENT.
+TEST(ManifestTest, ALeftoverThatIsOneEditAheadIsNoSecondState) {
+  for (const int lost_edits : {1, 2}) {
+    World world;
+    const auto first = world.Create();
+    const std::string name = ManifestName((*first)->file_number());
+    const std::string current = world.Bytes(kCurrentName);
+    const std::string synced = world.Bytes(name);
+    const ManifestState state = (*first)->state();
+    for (int i = 0; i < lost_edits; ++i) ASSERT_TRUE((*first)->Apply(Replace(**first, "m")).ok());
+    ASSERT_TRUE(world.Recover().ok());
+    ASSERT_TRUE(world.fs.WriteFileSynced(JoinPath(kDir, name), synced).ok());
+    world.Bytes(kCurrentName) = current;
+    const auto newer =
+        FindNewerManifest(world.fs, kDir, {kDatabase, (*first)->file_number()}, state);
+    EXPECT_EQ(newer->has_value(), lost_edits == 2);
+  }
 }
 
 TEST(ManifestTest, VersionsHandedOutDoNotChange) {
@@ -183,7 +204,9 @@ Life Live(World& world) {
       const VersionEdit edit = Replace(manifest, opening == 0 ? LongKey(i) : std::to_string(i));
       StateBuilder builder(manifest.state(), kMaxFileNumber);
       EXPECT_TRUE(builder.Apply(edit).ok());
-      life.next = Fingerprint(std::move(builder).Finish());
+      ManifestState next = std::move(builder).Finish();
+      ++next.edit_count;
+      life.next = Fingerprint(next);
       if (!manifest.Apply(edit).ok()) return life;
       life.states.push_back(life.next);
     }
@@ -204,6 +227,10 @@ void ExpectRecovers(World& world, const Life& life, const std::string& when) {
     return;
   }
   ASSERT_TRUE(manifest.ok()) << manifest.error().ToString();
+  EXPECT_EQ(FindNewerManifest(world.fs, kDir, {kDatabase, (*manifest)->file_number()},
+                              (*manifest)->state())
+                .value(),
+            std::nullopt);
   const std::string found = Fingerprint((*manifest)->state());
   if (life.created) {
     EXPECT_TRUE(found == life.states.back() || found == life.next);

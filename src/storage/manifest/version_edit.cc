@@ -93,6 +93,54 @@ Status TakeFlushedLogs(FieldReader& in, std::optional<FlushedLogs>& out) {
   return OkStatus();
 }
 
+void PutRequiredLogs(std::string& out, const RequiredLogs& required) {
+  std::string contents;
+  PutVarint64(contents, required.newest);
+  PutVarint64(contents, required.durable_seqno);
+  for (const UsedLog& log : required.used) {
+    PutVarint64(contents, log.number);
+    PutVarint64(contents, log.size);
+  }
+  PutField(out, edit_tag::kRequiredLogs, contents);
+}
+
+Status TakeRequiredLogs(FieldReader& in, std::optional<RequiredLogs>& out) {
+  if (out.has_value()) return in.Damage("the list of required logs is there twice");
+  RequiredLogs& required = out.emplace();
+  RETURN_IF_ERROR(in.TakeVarint("newest log", required.newest));
+  RETURN_IF_ERROR(in.TakeVarint("durable seqno", required.durable_seqno));
+  while (!in.contents().empty()) {
+    UsedLog log;
+    RETURN_IF_ERROR(in.TakeVarint("file number", log.number));
+    RETURN_IF_ERROR(in.TakeVarint("size", log.size));
+    if (!required.used.empty() && log.number <= required.used.back().number) {
+      return in.Damage("the required logs are not in ascending order");
+    }
+    if (log.number > required.newest) return in.Damage("a required log is above the newest log");
+    required.used.push_back(log);
+  }
+  return OkStatus();
+}
+
+void PutClock(std::string& out, const ClockRecord& clock) {
+  std::string contents(1, static_cast<char>(clock.kind));
+  PutVarint64(contents, clock.horizon);
+  PutField(out, edit_tag::kClock, contents);
+}
+
+Status TakeClock(FieldReader& in, std::optional<ClockRecord>& out) {
+  if (out.has_value()) return in.Damage("the clock is there twice");
+  unsigned char kind = 0;
+  RETURN_IF_ERROR(in.TakeByte("kind of clock", kind));
+  if (kind > static_cast<unsigned char>(ClockKind::kOwn)) {
+    return in.Damage("kind of clock " + std::to_string(kind) + ", but kinds go from 0 to 2");
+  }
+  ClockRecord& clock = out.emplace();
+  clock.kind = static_cast<ClockKind>(kind);
+  RETURN_IF_ERROR(in.TakeVarint("horizon", clock.horizon));
+  return in.Finish();
+}
+
 Status TakeLevel(FieldReader& in, int& level) {
   std::uint64_t number = 0;
   RETURN_IF_ERROR(in.TakeVarint("level", number));
@@ -271,6 +319,9 @@ std::string EncodeVersionEdit(const VersionEdit& edit) {
   for (std::size_t i = 0; i < edit.added.size(); ++i) PutDeadNote(out, i, edit.added[i].file);
   PutValueTableFields(out, edit);
   if (edit.flushed_logs) PutFlushedLogs(out, *edit.flushed_logs);
+  if (edit.required_logs) PutRequiredLogs(out, *edit.required_logs);
+  if (edit.edit_count) PutVarintField(out, edit_tag::kEditCount, *edit.edit_count);
+  if (edit.clock) PutClock(out, *edit.clock);
   return out;
 }
 
@@ -297,6 +348,12 @@ Status TakeEditField(FieldReader& in, VersionEdit& edit) {
       return TakeDeadNote(in, edit.added);
     case edit_tag::kFlushedLogs:
       return TakeFlushedLogs(in, edit.flushed_logs);
+    case edit_tag::kRequiredLogs:
+      return TakeRequiredLogs(in, edit.required_logs);
+    case edit_tag::kEditCount:
+      return TakeOnce(in, "edit count", edit.edit_count);
+    case edit_tag::kClock:
+      return TakeClock(in, edit.clock);
     default:
       return TakeValueField(in, edit);
   }

@@ -14,7 +14,9 @@
 #include <vector>
 
 #include "beachdb/result.h"
+#include "manifest/clock_record.h"
 #include "manifest/file_metadata.h"
+#include "manifest/required_logs.h"
 #include "manifest/value_table.h"
 
 namespace beachdb {
@@ -69,6 +71,10 @@ struct VersionEdit {
   // The WAL files to add to ManifestState::flushed_logs. An edit that sets log_number without this
   // field, as releases up to 0.4.0 do, discards that list.
   std::optional<FlushedLogs> flushed_logs = {};
+  // Each of these fields replaces the field of the same name in ManifestState.
+  std::optional<RequiredLogs> required_logs = {};
+  std::optional<std::uint64_t> edit_count = {};  // only in a snapshot
+  std::optional<ClockRecord> clock = {};
 
   friend bool operator==(const VersionEdit&, const VersionEdit&) = default;
 };

@@ -1,6 +1,7 @@
 #include "recovery/recovery.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -14,6 +15,8 @@
 #include "format/identity.h"
 #include "format/text_line.h"
 #include "manifest/manifest_reader.h"
+#include "manifest/newer_manifest.h"
+#include "recovery/checked_logs.h"
 #include "recovery/file_owner.h"
 #include "recovery/replay.h"
 #include "recovery/unreplayed_logs.h"
@@ -287,8 +290,9 @@ Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const M
                      TableName(number) + " is lost" +
                      (manifest.torn().empty() ? "" : " (" + manifest.torn() + ")") +
                      ": that table was made from " + LogName(log) +
-                     ", which is gone although the manifest still needs it: restore the MANIFEST "
-                     "from a backup");
+                     ", which is gone although the manifest still needs it; the MANIFEST is "
+                     "damaged, or " +
+                     MixedStatesRemedy(context.directory));
   }
   return OkStatus();
 }
@@ -305,9 +309,21 @@ Status CheckUnknownTables(EngineContext& context, const Manifest& manifest) {
   return OkStatus();
 }
 
+Status CheckNoNewerManifest(EngineContext& context, const Manifest& manifest) {
+  ASSIGN_OR_RETURN(const std::optional<std::uint64_t> newer,
+                   FindNewerManifest(context.fs, context.directory,
+                                     {context.database, manifest.file_number()}, manifest.state()));
+  if (!newer.has_value()) return OkStatus();
+  return Error(Code::kCorruption, PathOf(context, kCurrentName) + " names " +
+                                      ManifestName(manifest.file_number()) + ", but " +
+                                      ManifestName(*newer) + " is newer, so " +
+                                      MixedStatesRemedy(context.directory));
+}
+
 }  // namespace
 
 Status CheckTables(EngineContext& context, const Manifest& manifest) {
+  RETURN_IF_ERROR(CheckNoNewerManifest(context, manifest));
   for (const FileRef& file : manifest.state().version->AllFiles()) {
     const std::string path = PathOf(context, TableName(file->number));
     ASSIGN_OR_RETURN(const bool exists, context.fs.Exists(path));
@@ -330,13 +346,12 @@ namespace {
 
 Result<RecoveryReport> ReplayInto(EngineContext& context, const ManifestState& state,
                                   const std::vector<std::uint64_t>& logs, Replay& replay) {
-  ASSIGN_OR_RETURN(
-      RecoveryReport report,
-      RecoverLogs(context.fs, context.directory, context.database, logs, state.last_seqno,
-                  context.logger,
-                  [&](Seqno first, std::uint64_t applied_index, std::string_view batch) {
-                    return replay.Apply(first, applied_index, batch);
-                  }));
+  ASSIGN_OR_RETURN(RecoveryReport report,
+                   RecoverCheckedLogs(
+                       context.fs, context.directory, context.database, state, logs, context.logger,
+                       [&](Seqno first, std::uint64_t applied_index, std::string_view batch) {
+                         return replay.Apply(first, applied_index, batch);
+                       }));
   RETURN_IF_ERROR(replay.Finish());
   context.retained_logs.SealRecovered(report.extents);
   return report;
@@ -382,7 +397,11 @@ Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree
                       .log_number = state.log_number,
                       .unflushed = {}};
   ASSIGN_OR_RETURN(const std::vector<std::uint64_t> logs, ListLogs(context, state.log_number));
-  if (logs.empty()) return recovered;
+  if (logs.empty()) {
+    RETURN_IF_ERROR(RecoverCheckedLogs(context.fs, context.directory, context.database, state, logs,
+                                       context.logger, {}));
+    return recovered;
+  }
   ASSIGN_OR_RETURN(const std::vector<LogId> ids, IdentifyLogsToReplay(context, state, logs));
   // Allocate a file number that separates the existing WAL files, which all have lower numbers,
   // from the WAL files that will be created later.

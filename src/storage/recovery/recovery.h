@@ -4,11 +4,11 @@
 //   1. OpenManifest reads CURRENT, IDENTITY and the manifest. For a new database it creates them,
 //      and writes CURRENT last.
 //   2. CheckTables verifies that every live table exists and has the size that the manifest
-//      records. It also examines unlisted tables for signs that the manifest has lost an edit.
-//   3. ReplayLogs converts the WAL files, in order, into level 0 tables (replay.h). One manifest
-//      edit installs the tables and makes the files obsolete, so nothing is ever appended after a
-//      torn record. If the disk is full, the data is loaded into memtables instead, which are
-//      flushed as soon as there is space.
+//      records. It also looks for a newer manifest, and for unlisted tables that show a lost edit.
+//   3. ReplayLogs checks the WAL files against the manifest (checked_logs.h), and converts them, in
+//      order, into level 0 tables (replay.h). One manifest edit installs the tables and makes the
+//      files obsolete, so nothing is ever appended after a torn record. If the disk is full, the
+//      data is loaded into memtables instead, which are flushed as soon as there is space.
 //   4. RemoveOrphans deletes files of this database that the manifest does not refer to.
 //
 // A recovery that fails with kCorruption has removed nothing, so all data is still there to be
@@ -40,7 +40,7 @@ Status CheckCurrentNotLost(FileSystem& fs, const std::string& directory);
 Result<std::unique_ptr<Manifest>> OpenManifest(EngineContext& context);
 
 // Returns kCorruption if a live table is missing or has the wrong size, or if the manifest has lost
-// an edit.
+// an edit or is older than another one in the directory.
 Status CheckTables(EngineContext& context, const Manifest& manifest);
 
 // Holds the state from which writes continue after recovery.

@@ -7,6 +7,11 @@
 // application whose clock lags the wall clock, such as a replica that takes the time from its log.
 // It loses no data, provided that it sets its clock right after opening the database.
 //
+// The manifest stores that the application has set a clock, and how far that clock has come
+// (manifest/clock_record.h). If a later program sets no clock, its compactions remove only the
+// values that had expired by then. The record is dropped when a program writes a value with a TTL
+// under the wall clock, or replaces its own clock with the wall clock.
+//
 // While tables hold values that will expire, a background task polls the clock
 // (background/space_reclaimer.h) and passes the next relevant expiry time to WakeAt. If a reader
 // notices first that this time has passed, it triggers the compactions without waiting for the next
@@ -37,6 +42,7 @@
 #include "base/shared_atomic.h"
 #include "io/clock.h"
 #include "kv/expiry.h"
+#include "manifest/clock_record.h"
 #include "tree/held_times.h"
 
 namespace beachdb {
@@ -49,6 +55,14 @@ class ExpiryClock {
   // from any thread, and must not call the database. The replaced function is destroyed at once if
   // no thread is calling a clock function, and otherwise by a later Set or with this object.
   void Set(std::function<Moment()> read);
+  // Continues from the record that the manifest holds. REQUIRES: Set has not been called.
+  void Resume(const ClockRecord& stored) EXCLUDES(record_mu_);
+  // Returns what the manifest should store. It does not call the application's clock.
+  ClockRecord record() const EXCLUDES(record_mu_);
+  // Brings record() up to date, by reading the application's clock if there is one.
+  void Observe() {
+    if (is_callers()) Horizon();
+  }
   // Returns true if Now calls the application's clock function.
   bool is_callers() const { return callers_.load(std::memory_order_relaxed) != nullptr; }
 
@@ -73,8 +87,10 @@ class ExpiryClock {
   void WakeAt(std::uint64_t second) { wake_at_.store(second, std::memory_order_relaxed); }
 
   bool in_use() const { return in_use_.load(std::memory_order_acquire); }
-  // Marks the clock as in use, which allows compactions to remove expired values. Call this when a
-  // value with a TTL is written.
+  // Works like Use, for a value with a TTL that this process has written. Such a value makes the
+  // present clock the database's clock.
+  void NoteWritten() EXCLUDES(record_mu_);
+  // Marks the clock as in use, which allows compactions to remove expired values.
   void Use() {
     if (!in_use()) in_use_.store(true, std::memory_order_release);
   }
@@ -83,7 +99,7 @@ class ExpiryClock {
   std::uint64_t InUseNow() { return in_use() ? Read().second : 0; }
   // Returns the time, in seconds, up to which compactions may remove expired values. Returns 0 if
   // they may not remove any.
-  std::uint64_t Horizon() { return HeldBack(InUseNow()); }
+  std::uint64_t Horizon() EXCLUDES(record_mu_);
 
   // Keeps compactions from removing expired values that the application may need when it replays
   // its own log after a crash. The callback `oldest_replayed` receives the current time, and
@@ -101,9 +117,7 @@ class ExpiryClock {
   friend class FrozenTime;
 
   using Reader = std::function<Moment()>;
-  std::uint64_t HeldBack(std::uint64_t now) {
-    return held_.Oldest(oldest_replayed_ ? oldest_replayed_(now) : now);
-  }
+  std::uint64_t HeldBack(std::uint64_t now) EXCLUDES(record_mu_);
   Moment Read() { return is_callers() ? ReadCallers() : ReadWall(); }
   Moment ReadWall() { return Moment::OfMs(wall_.WallMicros() / 1000); }
   Moment ReadCallers();
@@ -120,6 +134,8 @@ class ExpiryClock {
   Counter calls_;  // the number of threads that may be calling one of installed_
   Mutex mu_;
   std::list<Reader> installed_ GUARDED_BY(mu_);  // oldest first
+  mutable Mutex record_mu_;                      // No other lock is taken while it is held.
+  ClockRecord record_ GUARDED_BY(record_mu_);
 };
 
 // Holds one reading of the clock. While the object exists, compactions remove no value that is live

@@ -45,12 +45,76 @@ ReadStateRef LsmTree::TakeCurrent() const {
   return Current()->Take();
 }
 
-void LsmTree::GiveLog(std::shared_ptr<LogWriter> log) {
+Status LsmTree::GiveLog(const std::shared_ptr<LogWriter>& log) {
+  const std::shared_ptr<const RequiredLogs> recorded = manifest_state().required_logs;
+  if (recorded == nullptr || log->number() > recorded->newest) {
+    RETURN_IF_ERROR(WriteLogRecord(log.get(), 0, 0));
+  }
   MutexLock lock(mu_);
   CHECK(active_.log == nullptr && active_.table->empty() && log->number() >= active_.log_number);
   active_.log_number = log->number();
   active_.logs = {log->number()};
-  active_.log = std::move(log);
+  active_.log = log;
+  return OkStatus();
+}
+
+Status LsmTree::RecordLogs(std::uint64_t prepared, Seqno durable_seqno) {
+  return WriteLogRecord(nullptr, prepared, durable_seqno);
+}
+
+bool LsmTree::HasUnrecordedLogs(Seqno durable_seqno) const {
+  return LogsToRecord(nullptr, 0, durable_seqno).has_value();
+}
+
+std::optional<RequiredLogs> LsmTree::LogsToRecord(const LogWriter* next, std::uint64_t prepared,
+                                                  Seqno durable_seqno) const {
+  MutexLock lock(mu_);
+  RequiredLogs recorded;
+  if (durable_.required_logs != nullptr) recorded = *durable_.required_logs;
+  std::erase_if(recorded.used,
+                [oldest = durable_.log_number](const UsedLog& log) { return log.number < oldest; });
+  RequiredLogs wanted = recorded;
+  bool has_writer = false;
+  const auto require = [&](const LogWriter* log) {
+    if (log == nullptr) return;
+    has_writer = true;
+    wanted.newest = std::max(wanted.newest, log->number());
+    if (wanted.used.empty() || wanted.used.back().number < log->number()) {
+      wanted.used.push_back({log->number(), log->durable_size()});
+    }
+  };
+  for (const MemTableRun& run : waiting_) require(run.log.get());
+  require(active_.log.get());
+  require(next);
+  wanted.newest = std::max(wanted.newest, prepared);
+  // Recovered writes may exist only in the page cache. They are flushed before any memtable gets a
+  // WAL file, so the seqno can be trusted only from then on.
+  if (has_writer && durable_seqno > durable_.last_seqno) {
+    wanted.durable_seqno = std::max(wanted.durable_seqno, durable_seqno);
+  }
+  const bool has_other_clock =
+      has_writer && clock_ != nullptr && clock_->record().kind != durable_.clock.kind;
+  if (wanted == recorded && !has_other_clock) return std::nullopt;
+  return wanted;
+}
+
+Status LsmTree::WriteLogRecord(const LogWriter* next, std::uint64_t prepared, Seqno durable_seqno) {
+  MutexLock manifest_lock(manifest_mu_);
+  VersionEdit edit;
+  edit.required_logs = LogsToRecord(next, prepared, durable_seqno);
+  if (!edit.required_logs.has_value()) return OkStatus();
+  RETURN_IF_ERROR(ApplyLocked(std::move(edit)));
+  MutexLock lock(mu_);
+  durable_ = manifest_->state();  // The version is the same, so readers need no new state.
+  return OkStatus();
+}
+
+Status LsmTree::ApplyLocked(VersionEdit edit) {
+  if (clock_ != nullptr) {
+    const ClockRecord clock = clock_->record();
+    if (clock != manifest_->state().clock) edit.clock = clock;
+  }
+  return manifest_->Apply(std::move(edit));
 }
 
 void LsmTree::Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh,
@@ -119,7 +183,7 @@ Status LsmTree::InstallFlush(std::vector<FileMetadata> tables, std::vector<Value
     edit.last_seqno = std::max(durable_.last_seqno, flushed.last_seqno);
     edit.durable_index = std::max(durable_.durable_index, flushed.applied_index);
   }
-  RETURN_IF_ERROR(manifest_->Apply(std::move(edit)));
+  RETURN_IF_ERROR(ApplyLocked(std::move(edit)));
   MemTableRun flushed;  // Declared here so that it is destroyed after mu_ is released.
   ReadState* before_flush = nullptr;
   {
@@ -162,7 +226,7 @@ Status LsmTree::InstallValueGc(const std::vector<FileRef>& inputs, std::vector<V
 
 Status LsmTree::InstallEditLocked(VersionEdit edit) {
   const VersionRef before = manifest_->state().version;
-  RETURN_IF_ERROR(manifest_->Apply(std::move(edit)));
+  RETURN_IF_ERROR(ApplyLocked(std::move(edit)));
   const VersionRef after = manifest_->state().version;
   // Mark the removed tables as obsolete before publishing the new ReadState. Until then, the old
   // ReadState keeps their table cache entries (TableSlot) alive. The file of an obsolete table is

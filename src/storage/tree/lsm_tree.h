@@ -13,6 +13,8 @@
 //   3. An edit is durable in the manifest before readers or recovery can see the tables that it
 //      adds, and before the tables that it removes may be deleted.
 //   4. Memtables and tables stay alive while a reader refers to them (ReadState, TableSlot).
+//   5. The manifest permits a WAL file (RequiredLogs::newest) before the file gets a record. A file
+//      that the manifest requires stays until a flush has made it obsolete.
 //
 //   Change                       Function            Caller
 //   a memtable gets a WAL file   GiveLog             the commit leader, before the first write
@@ -30,6 +32,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,6 +40,7 @@
 #include "base/shared_atomic.h"
 #include "beachdb/result.h"
 #include "manifest/manifest.h"
+#include "tree/expiry_clock.h"
 #include "tree/read_state.h"
 #include "wal/log_writer.h"
 
@@ -90,9 +94,19 @@ class LsmTree {
   // Returns the active memtable. The caller must hold the commit lock.
   const MemTableRun& active() const { return active_; }
 
-  // Assigns a WAL file to the active memtable.
+  // Makes every later edit store the record of `clock`, which must outlive the tree.
+  void RecordClock(const ExpiryClock& clock) { clock_ = &clock; }
+
+  // Assigns a WAL file to the active memtable. Unless RecordLogs has already permitted the file,
+  // the function first writes a manifest edit, and returns its error without assigning the file.
   // REQUIRES: the memtable is empty and has no WAL file.
-  void GiveLog(std::shared_ptr<LogWriter> log);
+  Status GiveLog(const std::shared_ptr<LogWriter>& log);
+  // Records in the manifest that the WAL files of the memtables must exist, that they hold all
+  // writes up to `durable_seqno`, and that the file `prepared` may be used next. Either number may
+  // be 0. The function writes no edit if the manifest already says so.
+  Status RecordLogs(std::uint64_t prepared, Seqno durable_seqno);
+  // Returns true if RecordLogs(0, durable_seqno) would write an edit. It does no I/O.
+  bool HasUnrecordedLogs(Seqno durable_seqno) const;
 
   // Makes the active memtable immutable and queues it for flushing. `last_seqno` and
   // `applied_index` describe the latest write in that memtable. `fresh` becomes the active
@@ -167,6 +181,13 @@ class LsmTree {
   // delete files, so mu_ must not be held.
   static void RetireState(ReadState* state);
   Status InstallEditLocked(VersionEdit edit) REQUIRES(manifest_mu_);
+  // Adds the clock's record to `edit` if that has changed, and applies the edit to the manifest.
+  Status ApplyLocked(VersionEdit edit) REQUIRES(manifest_mu_);
+  // Returns what the manifest should say about the WAL, or nullopt if it needs no edit. `next` is a
+  // file that the active memtable is about to get, or nullptr.
+  std::optional<RequiredLogs> LogsToRecord(const LogWriter* next, std::uint64_t prepared,
+                                           Seqno durable_seqno) const EXCLUDES(mu_);
+  Status WriteLogRecord(const LogWriter* next, std::uint64_t prepared, Seqno durable_seqno);
   void MarkObsolete(const Version& before, const Version& after);
 
   struct ReplayableCheck {
@@ -175,7 +196,8 @@ class LsmTree {
   };
 
   TableCache& tables_;
-  Mutex manifest_mu_;  // serializes changes to the version
+  const ExpiryClock* clock_ = nullptr;  // constant once the tree is shared
+  Mutex manifest_mu_;                   // serializes changes to the version
   const std::unique_ptr<Manifest> manifest_;
 
   mutable Mutex mu_;

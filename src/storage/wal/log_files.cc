@@ -64,9 +64,9 @@ Status LogFiles::Prepare() {
   return OkStatus();
 }
 
-bool LogFiles::prepared() const {
+std::uint64_t LogFiles::prepared_number() const {
   MutexLock lock(mu_);
-  return prepared_ != nullptr;
+  return prepared_ != nullptr ? prepared_->number() : 0;
 }
 
 Result<std::unique_ptr<LogWriter>> LogFiles::Make(LogSize size) {

@@ -64,7 +64,9 @@ class LogFiles {
   // Creates the next log file in advance, so that Next can return it without waiting for I/O. Does
   // nothing if a prepared log already exists. A background thread calls this function.
   Status Prepare();
-  bool prepared() const;
+  // Returns the number of the prepared log, or 0 if there is none.
+  std::uint64_t prepared_number() const;
+  bool prepared() const { return prepared_number() != 0; }
 
   // Closes the file of an obsolete WAL. The file is kept for recycling, or removed if enough files
   // are already kept. The LogWriter object may continue to exist, and later calls to its Sync or

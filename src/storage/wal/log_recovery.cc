@@ -271,9 +271,10 @@ Status Recovery::TakeBehindHole(const LogRecord& record, std::uint64_t number) {
       Code::kCorruption,
       fmt::format("{}: offset {}: acknowledged writes are damaged: seqno {} is missing ({}), "
                   "but it was on stable storage: the record at offset {} of {} says that "
-                  "everything up to seqno {} was; restore from a backup, or salvage",
+                  "everything up to seqno {} was; restore a backup into an empty directory, or "
+                  "continue without the lost writes in a new database (beach salvage {} NEW)",
                   hole_->file, hole_->offset, next_, hole_->reason, record.offset, LogName(number),
-                  record.durable_seqno));
+                  record.durable_seqno, directory_));
 }
 
 Status Recovery::Replay(const LogRecord& record, std::uint64_t number) {

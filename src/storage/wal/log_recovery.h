@@ -15,8 +15,8 @@
 //   - Otherwise, nothing after the hole was acknowledged as durable. The hole is a torn tail or a
 //     lost suffix of unsynced writes. Recovery drops everything after it and reports that.
 //
-// docs/internals/formats/wal.md explains why this rule is correct, and describes the one kind of
-// corruption that it cannot detect.
+// docs/internals/formats/wal.md explains why this rule is correct. The last writes have no later
+// record, so recovery/checked_logs.h compares the result with the MANIFEST.
 //
 // Thread safety: not thread-safe. Call RecoverLogs once, before anything is written.
 #pragma once

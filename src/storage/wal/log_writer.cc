@@ -135,7 +135,8 @@ Status LogWriter::WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t f
   return Step("wal_header_write", [&] { return appends_.file->WriteAt(0, block); });
 }
 
-Status LogWriter::SyncHeader(bool alone) const {
+Status LogWriter::SyncHeader(bool alone) {
+  durable_size_ = alone ? kLogStageStart : allocated();
   // FAILPOINT: wal_header_sync
   return SyncStep("wal_header_sync", [&] {
     return alone ? appends_.file->SyncRange(0, kLogStageStart) : appends_.file->Sync();

@@ -192,6 +192,8 @@ class LogWriter {
   std::uint64_t capacity() const { return capacity_; }
   // Returns the current size of the file in bytes.
   std::uint64_t allocated() const { return allocated_.load(std::memory_order_acquire); }
+  // Returns a size, in bytes, that the file has even after a power failure.
+  std::uint64_t durable_size() const { return durable_size_; }
   // Returns the offset at which the next record will be written.
   std::uint64_t end_offset() const { return end_.load(std::memory_order_acquire); }
   std::uint64_t bytes_appended() const { return end_offset() - kLogDataStart; }
@@ -220,7 +222,7 @@ class LogWriter {
   // opened.
   Status OpenLanes(FileSystem& fs, OpenMode mode, const std::string& path);
   Status WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t features);
-  Status SyncHeader(bool alone) const;
+  Status SyncHeader(bool alone);
 
   static std::uint64_t BytesNeeded(std::size_t batch_bytes_total, std::size_t entries) {
     return batch_bytes_total +
@@ -244,7 +246,9 @@ class LogWriter {
   Status SyncFailure() const;
 
   const FileIdentity identity_;
-  std::uint64_t created_micros_ = 0;  // constant once Create or Recycle has returned
+  // These two fields are constant once Create or Recycle has returned.
+  std::uint64_t created_micros_ = 0;
+  std::uint64_t durable_size_ = 0;
   const RecordWriter records_;
   const std::uint64_t capacity_;
   // OpenLanes sets path_ and counts_links_.

@@ -550,8 +550,8 @@ void WritePath::Publish(const Group& group, Status outcome) {
   // If the database has become read-only, do not make this group's writes visible, because an
   // earlier write may have been lost.
   if (outcome.ok()) outcome = health_.CheckWritable();
+  if (outcome.ok() && group.sync) durable_seqno_.store(last_seqno_, std::memory_order_relaxed);
   if (outcome.ok() && group.batches > 0) {
-    if (group.sync) durable_seqno_.store(group.last_seqno, std::memory_order_relaxed);
     applied_index_.store(group.applied_index, std::memory_order_release);
     if (watches_.any()) [[unlikely]]
       watches_.Show(group.writers, group.last_seqno - group.operations, group.last_seqno);

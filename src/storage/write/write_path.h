@@ -97,6 +97,10 @@ class WritePath {
   // On a full disk, any deletions in the memtable are flushed.
   // This function never waits, and does nothing if another thread holds the commit lock.
   void FlushWhenIdle();
+  // Has a background task record in the manifest how far the WAL is durable. It never waits.
+  void RecordDurable() {
+    background_.RecordDurable(durable_seqno_.load(std::memory_order_relaxed));
+  }
 
   // Adds tables to the database as one atomic write. Their entries must have seqno 0, and this
   // function assigns one real seqno to each table. All earlier writes are flushed first, so that
@@ -208,9 +212,9 @@ class WritePath {
   // to be flushed. On a full disk, this lets compactions see the deletions and free space. Each
   // table takes at least a disk block, so the function does this at most once per second.
   Status FlushDeletions();
-  // Returns true if the active memtable holds writes, or if an append to its WAL file has failed.
-  // After a failed append, a flush is needed so that recovery never replays that WAL file
-  // (invariant 4 at the top of this file).
+  // Returns true if the active memtable holds writes or has a WAL file. Only a flush makes that
+  // file obsolete, which is needed after a failed append (invariant 4), and before the file is
+  // removed.
   bool NeedsFlush() const;
   // Returns true if the tombstones in the active memtable have slowed scans enough to justify an
   // early flush (tree/read_debt.h).

@@ -260,9 +260,20 @@ Status WritePath::GiveLog(const Group& group, RoomFor whom) {
   }
   if (!log.ok()) return log.error();
   CrashPoint("wal_after_rotate");  // FAILPOINT: wal_after_rotate
-  context_.events.Note({.kind = EventKind::kLog, .outputs = {(*log)->number()}});
+  const std::shared_ptr<LogWriter> file = *std::move(log);
+  const auto give = [&] { return tree_.GiveLog(file); };
+  Status given = whom == RoomFor::kAll ? give() : background_.reserve().WithReservedSpace(give);
+  if (!given.ok()) {
+    // If the manifest may require the file, the file must stay.
+    if (MayBeInstalled(given.error())) {
+      health_.Poison(given.error());
+    } else {
+      logs_->TakeBack(*file);
+    }
+    return given;
+  }
+  context_.events.Note({.kind = EventKind::kLog, .outputs = {file->number()}});
   events_noted_ = true;
-  tree_.GiveLog(*std::move(log));
   // Make the next CheckLogName call verify that the file exists. A WAL file that was created in
   // advance may have been removed since.
   check_name_at_ = 0;
@@ -436,7 +447,7 @@ Status WritePath::FlushDeletions() {
 
 bool WritePath::NeedsFlush() const {
   return last_seqno_ != sealed_seqno_ || last_index_ != sealed_index_ ||
-         (broken_log_ != nullptr && broken_log_ == tree_.active().log.get());
+         tree_.active().log != nullptr;
 }
 
 bool WritePath::TombstonesNeedFlush() const {

@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "text/numbers.h"
 #include "tools/beach/database.h"
+#include "tools/inspect/recorded_clock.h"
 
 namespace beachdb::tools {
 
@@ -12,6 +13,11 @@ Outcome Compact(const Common& common, const CompactArguments& arguments, Console
   ASSIGN_OR_RETURN(const std::string from, ArgumentBytes(common, arguments.from));
   ASSIGN_OR_RETURN(const std::string to, ArgumentBytes(common, arguments.to));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kRefuse));
+  if (common.remote == nullptr) {
+    // Expired values stay until a clock is chosen.
+    ASSIGN_OR_RETURN(const auto own_time, OwnClockTime(common.directory));
+    if (!own_time) RETURN_IF_ERROR(db.local().SetClock({}));
+  }
   ASSIGN_OR_RETURN(const auto before, db.Tables());
   RETURN_IF_ERROR(db.CompactRange(from, to));
   ASSIGN_OR_RETURN(const auto after, db.Tables());

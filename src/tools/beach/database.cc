@@ -17,6 +17,7 @@
 #include "text/encodings.h"
 #include "tools/beach/indexes.h"
 #include "tools/inspect/closed_database.h"
+#include "tools/inspect/recorded_clock.h"
 
 namespace beachdb::tools {
 namespace {
@@ -44,7 +45,8 @@ Result<Db> OpenToChange(const Common& common, IfMissing if_missing) {
       SteadyClock::now() + std::chrono::seconds(std::min<std::uint64_t>(common.wait, 1u << 30));
   std::chrono::milliseconds pause(5);
   for (;;) {
-    auto db = Db::Open(common.directory, OptionsOf(if_missing));
+    auto db =
+        WithRecordedClock(Db::Open(common.directory, OptionsOf(if_missing)), common.directory);
     if (db.ok() || db.error().code() != Code::kBusy) return db;
     if (SteadyClock::now() >= end) {
       if (IsHeldByServer(db.error())) {
@@ -66,7 +68,7 @@ Result<Db> OpenView(const Common& common) {
   RETURN_IF_ERROR(FindDatabase(common.directory));
   Options options = OptionsOf(IfMissing::kRefuse);
   if (common.shard != 0) options.log_owner = LogOwner::kCaller;
-  return Db::OpenReadOnly(common.directory, options);
+  return WithRecordedClock(Db::OpenReadOnly(common.directory, options), common.directory);
 }
 
 // Returns the directory of the replica that --shard chooses.

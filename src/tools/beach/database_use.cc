@@ -103,7 +103,6 @@ Status DatabaseUse::CompactRange(std::string_view from, std::string_view to) {
     RETURN_IF_ERROR(remote_->AskEngine({"BEACH.COMPACT", from, to}));
     return OkStatus();
   }
-  RETURN_IF_ERROR(local().SetClock({}));  // Expired values stay until a clock is chosen.
   return local().CompactRange(from, to);
 }
 

@@ -1,5 +1,6 @@
 // Implements `beach diff`. It scans both databases side by side in key order, and holds only one
 // record of each in memory.
+#include <algorithm>
 #include <cstdint>
 #include <ctime>
 #include <functional>
@@ -16,6 +17,7 @@
 #include "tools/beach/database.h"
 #include "tools/beach/record_lines.h"
 #include "tools/cli/progress.h"
+#include "tools/inspect/recorded_clock.h"
 #include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
@@ -151,8 +153,12 @@ Outcome Diff(const Common& common, const DiffArguments& arguments, Console& cons
   // Set the clocks of both databases to the same fixed time. Otherwise a key could expire after one
   // database has read it but before the other does, and would be reported as a difference.
   const auto now = static_cast<std::uint64_t>(std::time(nullptr));
-  RETURN_IF_ERROR(first.local().SetClock([now] { return now; }));
-  RETURN_IF_ERROR(second.local().SetClock([now] { return now; }));
+  ASSIGN_OR_RETURN(const auto first_time, OwnClockTime(arguments.first));
+  ASSIGN_OR_RETURN(const auto second_time, OwnClockTime(arguments.second));
+  const std::uint64_t time =
+      first_time || second_time ? std::max(first_time.value_or(0), second_time.value_or(0)) : now;
+  RETURN_IF_ERROR(first.local().SetClock([time] { return time; }));
+  RETURN_IF_ERROR(second.local().SetClock([time] { return time; }));
   const ScanFormat format = common.json ? ScanFormat::kJsonl : arguments.scan.format;
   if (format == ScanFormat::kCsv && !arguments.count) {
     console.WriteLine(fmt::format("diff,{}", kCsvHeader));

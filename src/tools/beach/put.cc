@@ -15,6 +15,7 @@
 #include "base/try.h"
 #include "tools/beach/database.h"
 #include "tools/import/input_file.h"
+#include "tools/inspect/recorded_clock.h"
 #include "types/snapshot_records.h"
 #include "types/string/string.h"
 
@@ -103,6 +104,14 @@ Outcome Put(const Common& common, const PutArguments& arguments, Console& consol
   }
   ASSIGN_OR_RETURN(WriteBatch batch, BatchOfPut(arguments, key, value, expected));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToChangeKeys(common, IfMissing::kCreate));
+  if (arguments.expires_in && common.remote == nullptr) {
+    ASSIGN_OR_RETURN(const auto own_time, OwnClockTime(common.directory));
+    if (own_time) {
+      return Error(Code::kInvalidArgument,
+                   "the TTLs of this database refer to its application's own clock, which beach "
+                   "cannot read: let the application write the value, or write it without a TTL");
+    }
+  }
   // A server compares the bytes of a string in chunks. The engine can compare only its metadata.
   if (expected && common.remote == nullptr) {
     ASSIGN_OR_RETURN(const std::optional<std::string> metadata,

@@ -10,6 +10,7 @@
 #include "inspector/page.h"
 #include "inspector/routes.h"
 #include "tools/inspect/closed_database.h"
+#include "tools/inspect/recorded_clock.h"
 #include "tools/inspect/running_writer.h"
 
 namespace beachdb::tools {
@@ -94,7 +95,7 @@ Status DirectorySite::Refresh() {
   view_.writer_error = writer ? writer->background_error.value_or("") : "";
   if (!writer && fingerprint == fingerprint_) return OkStatus();
   SetError(ViewIsClosed());  // Close the old view first, because a view keeps all tables open.
-  ASSIGN_OR_RETURN(Db db, Db::OpenReadOnly(view_.directory));
+  ASSIGN_OR_RETURN(Db db, WithRecordedClock(Db::OpenReadOnly(view_.directory), view_.directory));
   view_.db = std::make_shared<Db>(std::move(db));
   if (!writer) fingerprint_ = std::move(fingerprint);
   return OkStatus();

@@ -12,8 +12,8 @@
 #include "format/file_names.h"
 #include "kv/batch_format.h"
 #include "kv/internal_key.h"
+#include "recovery/checked_logs.h"
 #include "wal/log_reader.h"
-#include "wal/log_recovery.h"
 
 namespace beachdb::tools {
 namespace {
@@ -55,14 +55,37 @@ class TolerantReader {
         OpenHole(0, SizeOf(path), log.error().message());
         continue;
       }
-      Read(**log);
+      Read(**log, number);
     }
+    if (source_.state.required_logs != nullptr) AddRequiredLosses(*source_.state.required_logs);
     CloseHole();
     return std::move(contents_);
   }
 
  private:
-  void Read(LogReader& log) {
+  // Reports the losses that only the MANIFEST reveals, because no later record follows them.
+  void AddRequiredLosses(const RequiredLogs& required) {
+    for (const UsedLog& log : required.used) {
+      if (log.number < source_.state.log_number) continue;
+      name_ = LogName(log.number);
+      const Status intact = CheckUsedLog(fs_, source_.directory, source_.identity, log,
+                                         log.number == last_log_ ? last_end_ : kLogDataStart);
+      const bool is_reported =
+          (hole_ && hole_->file == name_) ||
+          std::ranges::find(report_.losses, name_, &Loss::file) != report_.losses.end();
+      if (!intact.ok() && !is_reported) OpenHole(0, log.size, intact.error().message());
+    }
+    if (next_ > required.durable_seqno) return;
+    if (!hole_) {
+      const std::uint64_t size = SizeOf(JoinPath(source_.directory, name_));
+      OpenHole(name_ == LogName(last_log_) ? last_end_ : 0, size, "the WAL ends too early");
+    }
+    hole_->entries = required.durable_seqno - next_ + 1;
+    hole_->reason += fmt::format("; the MANIFEST says that seqnos {} to {} were on stable storage",
+                                 next_, required.durable_seqno);
+  }
+
+  void Read(LogReader& log, std::uint64_t number) {
     bool any = false;
     bool more = true;
     while (more) {
@@ -73,6 +96,8 @@ class TolerantReader {
       if (found.ok() && *found && valid.ok()) {
         Take(record);
         any = true;
+        last_log_ = number;
+        last_end_ = log.offset();
         continue;
       }
       const bool stopped = found.ok() && !*found;
@@ -156,7 +181,10 @@ class TolerantReader {
   std::string name_;          // the name of the current WAL file
   std::optional<Loss> hole_;  // the unreadable bytes since the last valid record, if any
   Seqno next_;                // the sequence number at which the next record should start
-  bool positioned_ = false;   // true once a valid WAL record has been read
+  // The file of the last valid record, and the offset after that record.
+  std::uint64_t last_log_ = 0;
+  std::uint64_t last_end_ = 0;
+  bool positioned_ = false;  // true once a valid WAL record has been read
 };
 
 // Reads the WAL files with the engine's ordinary crash recovery code. Returns nullopt if there is
@@ -167,11 +195,11 @@ std::optional<LogContents> ReadByTheRules(FileSystem& fs, const SalvageSource& s
   LogContents contents;
   const Logger silent([](LogLevel, std::string_view) {});
   const auto read =
-      RecoverLogs(fs, source.directory, source.identity, source.logs, source.last_seqno, silent,
-                  [&](Seqno first, std::uint64_t, std::string_view batch) {
-                    AddBatch(first, batch, contents);
-                    return OkStatus();
-                  });
+      RecoverCheckedLogs(fs, source.directory, source.identity, source.state, source.logs, silent,
+                         [&](Seqno first, std::uint64_t, std::string_view batch) {
+                           AddBatch(first, batch, contents);
+                           return OkStatus();
+                         });
   if (!read.ok()) return std::nullopt;
   if (read->torn) {
     report.notes.push_back(fmt::format(

@@ -49,11 +49,17 @@ Status CheckAbsent(FileSystem& fs, const std::string& path, const char* remedy) 
 
 // Creates a database in `directory` from the merged sources.
 Status WriteDatabase(const SalvageOptions& options, const std::string& directory,
-                     MergeSources sources, LostValues& lost, SalvageReport& report) {
+                     const ClockRecord& clock, MergeSources sources, LostValues& lost,
+                     SalvageReport& report) {
   Options with;
   with.error_if_exists = true;
   with.log = [](LogLevel, std::string_view) {};
   ASSIGN_OR_RETURN(Db db, Db::Open(directory, with));
+  if (clock.kind != ClockKind::kSystem) {
+    // The copy records that its TTLs refer to the application's clock, as the source does.
+    const std::uint64_t now = clock.kind == ClockKind::kOwn ? StoppedTime(clock) : 0;
+    RETURN_IF_ERROR(db.SetClock([now] { return now; }));
+  }
   const auto progress = [&](std::uint64_t done) {
     if (options.progress) options.progress(done, report.entries);
   };
@@ -175,8 +181,9 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
   for (auto table = tables.rbegin(); table != tables.rend(); ++table) {
     sources.tables.emplace_back(fs, *table);
   }
-  RETURN_IF_ERROR(WriteDatabase(options, unfinished, std::move(sources), lost, report)
-                      .WithContext("writing " + unfinished + ": "));
+  RETURN_IF_ERROR(
+      WriteDatabase(options, unfinished, source.state.clock, std::move(sources), lost, report)
+          .WithContext("writing " + unfinished + ": "));
   std::stable_sort(report.losses.begin(), report.losses.end(), [](const Loss& a, const Loss& b) {
     return std::tie(a.file, a.begin) < std::tie(b.file, b.begin);
   });

@@ -16,6 +16,7 @@
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "manifest/manifest_reader.h"
+#include "manifest/newer_manifest.h"
 #include "tools/inspect/closed_database.h"
 #include "tools/salvage/table_blocks.h"
 #include "wal/feed_state.h"
@@ -121,18 +122,47 @@ class Looker {
     return *manifests_.rbegin();
   }
 
+  // Loads the MANIFEST `number`. If the directory also holds a newer one, the method loads that
+  // instead, and changes `number`.
+  Result<LoadedManifest> LoadNewest(std::uint64_t& number) {
+    ASSIGN_OR_RETURN(LoadedManifest named,
+                     LoadManifest(fs_, source_.directory, number, source_.identity));
+    ASSIGN_OR_RETURN(
+        const std::optional<std::uint64_t> newer,
+        FindNewerManifest(fs_, source_.directory, {source_.identity, number}, named.state));
+    if (!newer) return named;
+    Note(fmt::format("the directory holds files of two states: {} is taken, which is newer than {}",
+                     ManifestName(*newer), ManifestName(number)));
+    number = *newer;
+    return LoadManifest(fs_, source_.directory, number, source_.identity);
+  }
+
+  // Returns true if a table that `state` does not list has writes that come from a WAL file that is
+  // gone. The MANIFEST has then lost the edit of that flush, or was replaced by an older copy.
+  bool HasLostFlush(const ManifestState& state, const std::map<std::uint64_t, FileRef>& live) {
+    return std::ranges::any_of(tables_, [&](std::uint64_t table) {
+      if (live.contains(table)) return false;
+      const auto properties = ReadTableProperties(fs_, PathOf(TableName(table)));
+      return properties.ok() && properties->job.origin == TableOrigin::kFlush &&
+             properties->largest_seqno > state.last_seqno &&
+             std::ranges::any_of(properties->job.inputs,
+                                 [&](std::uint64_t log) { return !logs_.contains(log); });
+    });
+  }
+
   bool FollowManifest() {
-    const auto number = FindManifest();
+    auto number = FindManifest();
     if (!number) {
       LoseManifest("MANIFEST", "there is none");
       return false;
     }
-    const auto loaded = LoadManifest(fs_, source_.directory, *number, source_.identity);
+    const auto loaded = LoadNewest(*number);
     if (!loaded.ok()) {
       LoseManifest(ManifestName(*number), loaded.error().message());
       return false;
     }
     source_.has_manifest = true;
+    source_.state = loaded->state;
     source_.last_seqno = loaded->state.last_seqno;
     std::map<std::uint64_t, FileRef> live;
     source_.version = loaded->state.version;
@@ -141,7 +171,13 @@ class Looker {
     for (const ValueTable& table : source_.version->values) {
       live_values.emplace(table.file->number, table.live());
     }
-    if (!loaded->torn.empty()) AddUnnamed(*number, *loaded, live);
+    if (!loaded->torn.empty()) {
+      Note(
+          fmt::format("{} ends in an edit that is not whole (offset {}): it was never finished, or "
+                      "was damaged later",
+                      ManifestName(*number), loaded->end));
+    }
+    if (!loaded->torn.empty() || HasLostFlush(loaded->state, live)) AddUnnamed(*number, live);
     for (const auto& [table, recorded] : live) {
       const auto values = live_values.find(table);
       const bool holds_values = values != live_values.end();
@@ -161,14 +197,9 @@ class Looker {
   }
 
   // Adds the table files that the MANIFEST does not list to the set of files to salvage. This step
-  // is needed when the MANIFEST's last edit is incomplete or corrupt. A table that the unreadable
+  // is needed when the MANIFEST's last edit is incomplete or lost. A table that the unreadable
   // edit added may hold the only copy of some data.
-  void AddUnnamed(std::uint64_t manifest, const LoadedManifest& loaded,
-                  std::map<std::uint64_t, FileRef>& live) {
-    Note(
-        fmt::format("{} ends in an edit that is not whole (offset {}): it was never finished, or "
-                    "was damaged later",
-                    ManifestName(manifest), loaded.end));
+  void AddUnnamed(std::uint64_t manifest, std::map<std::uint64_t, FileRef>& live) {
     for (const std::uint64_t table : tables_) {
       if (!live.emplace(table, nullptr).second) continue;
       report_.may_reappear.push_back(

@@ -15,6 +15,7 @@
 #include "format/file_header.h"
 #include "io/file_system.h"
 #include "manifest/file_metadata.h"
+#include "manifest/manifest_state.h"
 #include "manifest/version.h"
 #include "tools/salvage/lost_references.h"
 #include "tools/salvage/report.h"
@@ -35,6 +36,7 @@ struct SalvageSource {
   std::vector<Table> tables;        // the table files that exist, sorted by number
   std::vector<std::uint64_t> logs;  // the WAL files that exist, sorted by number
   VersionRef version;               // the tables according to the MANIFEST, or nullptr
+  ManifestState state;              // the state that the MANIFEST records, if there is one
   // The files that the MANIFEST lists but that do not exist, as far as they concern large values.
   std::vector<LostReferences> lost_references;
   std::vector<Loss> missing_value_tables;

@@ -121,7 +121,8 @@ const Model* Anatomy::OlderFor(const std::vector<Range>& damage) const {
       }
     }
   }
-  return first == nullptr ? nullptr : &sample_.states.at(first->first_seqno - 1);
+  if (first == nullptr || first->first_seqno <= sample_.rested_seqno) return nullptr;
+  return &sample_.states.at(first->first_seqno - 1);
 }
 
 const char* Anatomy::WhyHarmless(const std::vector<Range>& damage) const {

@@ -67,9 +67,9 @@ class Anatomy {
   Role RoleOf(const std::string& file) const { return files_.at(file).role; }
 
   // Returns the older state to which the database may silently fall back after this corruption.
-  // That is allowed only if no intact WAL record declares the corrupted records durable, as
-  // described in docs/internals/formats/wal.md. Otherwise returns nullptr, and the corruption must
-  // be detected or have no effect.
+  // That is allowed only if the corrupted records were not at rest, and no intact WAL record
+  // declares them durable (docs/internals/formats/wal.md). Otherwise returns nullptr, and the
+  // corruption must be detected or have no effect.
   const Model* OlderFor(const std::vector<Range>& damage) const;
   // Returns the reason why corruption of this byte may go undetected, or nullptr if it must be
   // detected.

@@ -4,6 +4,7 @@
 //   BEACHDB_DAMAGE=full   tries every file length and every pair of blocks instead of a sample
 //   BEACHDB_SEED=n        generates different sample databases
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -182,9 +183,6 @@ class Rearranger {
   void Try(std::string what, const std::vector<Range>& ranges, Image image) {
     const std::string& file = ranges.front().file;
     std::vector<std::string> names = MayBeNamed(sample_, anatomy_, file);
-    // A missing WAL file is detected as a gap in the writes, so the error may name another WAL
-    // file.
-    if (anatomy_.RoleOf(file) == Role::kLog && !image.contains(file)) names.emplace_back(".wal");
     // A wrong IDENTITY is detected when it is compared with the MANIFEST, so the error may name
     // that file.
     if (anatomy_.RoleOf(file) == Role::kIdentity) names.push_back(sample_.LiveManifest());
@@ -243,11 +241,12 @@ TEST(DamageTest, FilesThatAreGoneEmptyOrZeroedAreNoticed) {
   tally.Print("damage_lost", fmt::format("seed={}", seed));
 }
 
-// Returns the first offset at which `a` and `b` differ, treating both as padded with zeros.
-std::uint64_t FirstDifference(const std::string& a, const std::string& b) {
-  for (std::uint64_t at = 0;; ++at) {
+// Returns the first offset at which `a` and `b` differ, if any. Both count as padded with zeros.
+std::optional<std::uint64_t> FirstDifference(const std::string& a, const std::string& b) {
+  for (std::uint64_t at = 0; at < std::max(a.size(), b.size()); ++at) {
     if ((at < a.size() ? a[at] : '\0') != (at < b.size() ? b[at] : '\0')) return at;
   }
+  return std::nullopt;
 }
 
 // Replaces one file with an older version of itself, as if a single file had been restored from a
@@ -267,9 +266,9 @@ TEST(DamageTest, AnOlderCopyOfAFileIsNoticedOrLosesOnlyWhatNothingVouchesFor) {
         // Everything from the first difference between the two versions onwards is lost.
         const std::string then = BytesInPlace(file, contents);
         const std::string in_place = BytesInPlace(file, now->second);
-        if (then == in_place) continue;  // the staged records have only been moved
-        const std::uint64_t from = FirstDifference(then, in_place);
-        const std::vector<Range> lost = {{file, from}};
+        const std::optional<std::uint64_t> from = FirstDifference(then, in_place);
+        if (!from.has_value()) continue;  // the staged records have only been moved
+        const std::vector<Range> lost = {{file, *from}};
         tally.Try(sample,
                   {.what = file + ": an older copy",
                    .files = MayBeNamed(sample, anatomy, file),

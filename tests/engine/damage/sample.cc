@@ -115,6 +115,11 @@ class Scribe {
   Db& db() { return *db_; }
   Random& random() { return random_; }
   ImageFileSystem& fs() { return fs_; }
+  void Rest() {
+    CHECK(db_->SyncWal().ok());
+    world_.Rest();
+    sample_.rested_seqno = seqno_;
+  }
   void Flush() { CHECK(db_->Flush().ok()); }
   void Compact(std::string_view from = {}, std::string_view to = {}) {
     CHECK(db_->CompactRange(from, to).ok());
@@ -250,6 +255,21 @@ Sample CrashedInRecycledLog(std::uint64_t seed, Durability durability) {
   return scribe.Crash();
 }
 
+// Returns a sample whose writes are at rest in a WAL file that was prepared in the background.
+Sample CrashedAtRest(std::uint64_t seed) {
+  Scribe scribe("crashed at rest", SmallOptions(), seed);
+  for (int i = 0; i < 2; ++i) {
+    scribe.Write("deep", 6);
+    scribe.Compact();
+  }
+  scribe.Rest();
+  for (int i = 0; i < 4; ++i) {
+    scribe.Write("log", 2, i % 2 == 0 ? Durability::kSync : Durability::kBuffered);
+  }
+  scribe.Rest();
+  return scribe.Crash();
+}
+
 Sample CrashedAfterCompaction(std::uint64_t seed) {
   Scribe scribe("crashed after a compaction, its inputs still there", SmallOptions(), seed);
   scribe.Write("a", 8);
@@ -322,6 +342,7 @@ std::vector<Sample> MakeSamples(std::uint64_t seed) {
   samples.push_back(CrashedAfterFlush(seed));
   samples.push_back(CrashedInRecycledLog(seed, Durability::kSync));
   samples.push_back(CrashedInRecycledLog(seed, Durability::kBuffered));
+  samples.push_back(CrashedAtRest(seed));
   samples.push_back(CrashedAfterCompaction(seed));
   samples.push_back(CrashedInRotation(seed));
   samples.push_back(WithValueTables(seed));

@@ -23,6 +23,9 @@ struct Sample {
   Model answers;  // the expected contents
   // The contents after each commit, indexed by the commit's last sequence number.
   std::map<std::uint64_t, Model> states;
+  // The writes up to this sequence number were durable and at rest, so no loss of them may be
+  // silent.
+  std::uint64_t rested_seqno = 0;
   std::vector<Image> earlier;     // images of the directory at earlier times
   std::vector<std::string> keys;  // all keys ever written, and some that never were
 

@@ -3,7 +3,7 @@
 // and the same image always behaves the same way.
 //
 // A background task runs only when a caller waits. If a caller waits and no task is left, the wait
-// would never end, so the test aborts.
+// would never end, so the test aborts. Timers run only in OneThreadWorld::Rest.
 #pragma once
 
 #include <atomic>
@@ -36,6 +36,15 @@ class OneThreadExecutor final : public Executor {
   }
   void WakeAll(std::atomic<std::uint32_t>& /*word*/) override {}
   bool Yield() override { return true; }
+  void SetAlarm(std::uint64_t /*nanos*/, const std::function<void()>& ring) override {
+    alarm_ = ring;
+  }
+
+  // Runs the alarm if one is set, and then all tasks.
+  void Ring() {
+    if (alarm_) std::exchange(alarm_, nullptr)();
+    while (!tasks_.empty()) RunOne();
+  }
 
  private:
   void RunOne() {
@@ -46,6 +55,7 @@ class OneThreadExecutor final : public Executor {
   }
 
   std::deque<std::function<void()>> tasks_;
+  std::function<void()> alarm_;
 };
 
 class OneThreadWorld final : public Environment {
@@ -55,9 +65,19 @@ class OneThreadWorld final : public Environment {
   FileSystem& file_system() override { return fs_; }
   Clock& clock() override { return clock_; }
   Result<std::unique_ptr<Executor>> MakeExecutor(int /*compaction_threads*/) override {
-    return std::unique_ptr<Executor>(std::make_unique<OneThreadExecutor>());
+    auto executor = std::make_unique<OneThreadExecutor>();
+    newest_ = executor.get();
+    return std::unique_ptr<Executor>(std::move(executor));
   }
   std::uint64_t Seed() override { return seed_++; }
+
+  // Lets two seconds pass for the database that was opened last, which must still be open.
+  void Rest() {
+    for (int tick = 0; tick < 4; ++tick) {
+      clock_.SleepNanos(500'000'000);
+      newest_->Ring();
+    }
+  }
 
  private:
   class StillClock final : public Clock {
@@ -73,6 +93,7 @@ class OneThreadWorld final : public Environment {
   FileSystem& fs_;
   StillClock clock_;
   std::uint64_t seed_;
+  OneThreadExecutor* newest_ = nullptr;
 };
 
 }  // namespace beachdb

@@ -182,6 +182,14 @@ function* payloadLines(fields) {
       value_bytes: dropped.bytes.value,
     };
   }
+  for (const {newestLog, durableSeqno, logs} of all(31)) {
+    yield {line: 'wal', newest_log: newestLog.value, durable_seqno: durableSeqno.value};
+    for (const log of logs) yield {line: 'required', log: log.number.value, bytes: log.minSize.value};
+  }
+  for (const count of all(33)) yield {line: 'count', edits: count.value};
+  for (const {kind, horizon} of all(35)) {
+    yield {line: 'clock', source: ['system', 'near-system', 'own'][kind], horizon: horizon.value};
+  }
   for (const {logs} of all(29)) {
     for (const log of logs) yield {line: 'flushed', log: log.number.value};
   }
