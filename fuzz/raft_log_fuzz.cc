@@ -1,6 +1,6 @@
 // Fuzzes the replay of the Raft log, the entry decoders and raft_dump. The input is used as a whole
 // log file, as one payload, and as the description of records with correct checksums, so that the
-// rules between records are reached. A log that opens must return every entry in its outline.
+// rules between records are reached. A log that opens or is salvaged must return all its entries.
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -40,8 +40,9 @@ void TryFile(const std::string& bytes) {
   CHECK(fs.Bytes("d/000001.raft") == bytes);
 
   TestWorld world(fs);
-  const auto log = RaftLog::Open(world, "d", kGroup, {.file_bytes = 4096});
-  if (!log.ok()) return;
+  auto log = RaftLog::Open(world, "d", kGroup, {.file_bytes = 4096});
+  if (!log.ok()) log = RaftLog::Salvage(world, "d", kGroup, UINT64_MAX);
+  if (!log.ok() || *log == nullptr) return;
   for (const EntryOutline& outline : (*log)->Outline()) {
     const Result<LogEntry> entry = (*log)->Read(outline.index);
     CHECK(entry.ok() && entry->outline() == outline);

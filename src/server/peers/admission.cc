@@ -116,6 +116,10 @@ Admitted Admission::OnReady(std::uint64_t tag, Instant now) {
   Pending& pending = found->second;
   Handshake& handshake = *pending.handshake;
   handshake.Advance();
+  const bool is_proven = handshake.step() == Step::kOffer || handshake.step() == Step::kVerdict;
+  const ClusterId cluster = is_proven ? handshake.peer().group.cluster : 0;
+  if (!handshake.is_dialler() && cluster != 0 && cluster != self_.group.cluster)
+    foreign_caller_ = handshake.peer();
   if (handshake.step() == Step::kVerdict) Decide(pending, now);
   if (handshake.step() == Step::kDone) {
     // This node may have joined a cluster or gained a link while it waited for the arbiter.
@@ -134,6 +138,7 @@ Admitted Admission::OnReady(std::uint64_t tag, Instant now) {
 
 Status Admission::CheckPeer(const Handshake& handshake, Instant now) const {
   const PeerIdentity& peer = handshake.peer();
+  if (!refusal_.empty()) return Error(Code::kBusy, refusal_);
   RETURN_IF_ERROR(CheckCompatible(self_, peer, handshake.purpose()));
   if (std::ranges::count(banned_, peer.node) > 0) return BanError(peer.node);
   const Link* const link = FindOpen(links_, peer.node);

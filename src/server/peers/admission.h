@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -65,6 +66,9 @@ class Admission {
   void CheckTimers(Instant now);
   // Refuses these nodes, also in the handshakes that have already begun.
   void Ban(std::vector<NodeId> nodes) { banned_ = std::move(nodes); }
+  // These two functions work like those of Transport.
+  void RefuseAll(std::string reason) { refusal_ = std::move(reason); }
+  const std::optional<PeerIdentity>& foreign_caller() const { return foreign_caller_; }
 
  private:
   struct Port {
@@ -101,6 +105,8 @@ class Admission {
   std::map<std::uint64_t, Pending> pending_;  // by tag, and thus by age
   std::uint64_t last_tag_ = 0;
   std::vector<NodeId> banned_;
+  std::string refusal_;
+  std::optional<PeerIdentity> foreign_caller_;
 };
 
 }  // namespace beachdb::cluster::peers

@@ -79,6 +79,16 @@ void LinkKeeper::Ban(std::vector<NodeId> nodes) {
   admission_.Ban(std::move(nodes));
 }
 
+void LinkKeeper::RefuseAll(std::string reason) {
+  MutexLock lock(mu_);
+  admission_.RefuseAll(std::move(reason));
+}
+
+std::optional<PeerIdentity> LinkKeeper::ForeignCaller() const {
+  MutexLock lock(mu_);
+  return admission_.foreign_caller();
+}
+
 void LinkKeeper::SetTargets(std::vector<Transport::Target> targets) {
   MutexLock lock(mu_);
   targets_.Set(std::move(targets));

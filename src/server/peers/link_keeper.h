@@ -5,6 +5,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "base/logger.h"
@@ -46,6 +48,8 @@ class LinkKeeper {
   // Any thread may call the remaining functions.
   void Wake() { poller_->Wake(); }
   void Ban(std::vector<NodeId> nodes) EXCLUDES(mu_);
+  void RefuseAll(std::string reason) EXCLUDES(mu_);
+  std::optional<PeerIdentity> ForeignCaller() const EXCLUDES(mu_);
   void SetTargets(std::vector<Transport::Target> targets) EXCLUDES(mu_);
   // Returns the result of a const function of Targets.
   template <typename Query, typename Argument>

@@ -43,6 +43,10 @@ class OwnedTransport final : public Transport, private peers::LinkThread::Owner 
 
   void Ban(std::vector<NodeId> nodes) override { keeper_->Ban(banned_ = std::move(nodes)); }
 
+  void RefuseAll(std::string reason) override { keeper_->RefuseAll(std::move(reason)); }
+
+  std::optional<PeerIdentity> ForeignCaller() const override { return keeper_->ForeignCaller(); }
+
   const PeerIdentity* IdentityOf(NodeId peer) const override {
     const std::shared_ptr<peers::Link> link = LinkTo(peer);
     if (link == nullptr) return nullptr;

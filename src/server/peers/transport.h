@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -79,6 +80,11 @@ class Transport : public GroupLinks {
   virtual void SetTargets(std::vector<Target> targets) = 0;
   // Closes the links to these nodes, and refuses their connections. Replaces any earlier list.
   virtual void Ban(std::vector<NodeId> nodes) = 0;
+  // Refuses all further connections, after their authentication. The peers log `reason`.
+  virtual void RefuseAll(std::string reason) = 0;
+  // Returns the latest authenticated node that has dialled this one, and has a cluster other than
+  // this node's. It does not matter whether the connection was admitted.
+  virtual std::optional<PeerIdentity> ForeignCaller() const = 0;
 
   // Returns the identity of a linked peer, or nullptr if there is no link. Its cluster changes from
   // 0 when the peer joins one. The pointer is valid until the next Poll or call of the handler.

@@ -26,6 +26,26 @@ Result<LogFileReader> LogFileReader::Open(FileSystem& fs, const std::string& pat
   return LogFileReader(std::move(file), *header, size);
 }
 
+Result<LogFileReader> LogFileReader::OpenDespiteDamage(FileSystem& fs, const std::string& path) {
+  Result<LogFileReader> intact = Open(fs, path);
+  if (intact.ok() || intact.error().code() != Code::kCorruption) return intact;
+  ASSIGN_OR_RETURN(std::unique_ptr<File> file, fs.Open(path, OpenMode::kRead));
+  ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
+  char bytes[kRaftFileHeaderSize + kRaftRecordHeaderSize];
+  ASSIGN_OR_RETURN(const std::size_t got, file->ReadAt(0, bytes));
+  if (got < sizeof bytes) return intact;
+  const char* const first = bytes + kRaftFileHeaderSize;
+  constexpr std::size_t kChecksumAt = kRaftFileHeaderSize - sizeof(std::uint32_t);
+  // The damage has hit either the stored checksum or the bytes that it covers.
+  for (const std::uint32_t checksum :
+       {LoadFixed32(bytes + kChecksumAt), crc32c::Value({bytes, kChecksumAt})}) {
+    const RaftFileHeader header{.tag = LoadFixed32(first + kRaftTagAt), .checksum = checksum};
+    if (LoadRaftRecord(first, header, kRaftFileHeaderSize))
+      return LogFileReader(std::move(file), header, size);
+  }
+  return intact;
+}
+
 LogFileReader::LogFileReader(std::unique_ptr<File> file, const RaftFileHeader& header,
                              std::uint64_t size)
     : file_(std::move(file)), header_(header), size_(size) {}

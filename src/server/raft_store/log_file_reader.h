@@ -18,6 +18,9 @@ class LogFileReader {
  public:
   // Opens the file and decodes its header. An error names the file and the remedy.
   static Result<LogFileReader> Open(FileSystem& fs, const std::string& path);
+  // Works like Open, but also accepts a damaged header if the first record confirms the fields
+  // that its checksums need. header() then has only `tag` and `checksum`.
+  static Result<LogFileReader> OpenDespiteDamage(FileSystem& fs, const std::string& path);
 
   const RaftFileHeader& header() const { return header_; }
   const std::string& path() const { return file_->path(); }

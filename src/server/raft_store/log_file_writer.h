@@ -45,10 +45,16 @@ class LogFileWriter {
   // Ends the file durably with the mark which says that another file follows.
   Status MarkContinued();
 
+  // Makes the end mark state how far the file is durable, and name the node log `id`, or none if
+  // that is 0. Takes effect with the next sync. REQUIRES: !has_shared_bytes().
+  Status WriteEndMark(std::uint64_t id);
+  // Works like WriteEndMark(0), and syncs the mark. It does nothing if is_settled().
+  Status Settle();
+  bool is_settled() const { return settled_end_ == tail_.end && !names_node_log_; }
+
   // The next four functions make records durable in a node log.
   bool names_node_log() const { return names_node_log_; }
-  // Takes effect with the next Sync. REQUIRES: `id` is 0 only if the file is synced.
-  Status NameNodeLog(std::uint64_t id);
+  bool has_shared_bytes() const { return has_shared_bytes_; }
   // Writes the buffered bytes to the file, without a sync, and to the node log.
   Status Share(NodeLog::Writer& node_log);
   void NoteSharedAreDurable() { tail_.synced = tail_.end; }
@@ -61,6 +67,8 @@ class LogFileWriter {
   LogTail tail_;
   std::uint64_t written_;  // the offset of buffer_
   std::string buffer_;
+  std::uint64_t marked_end_ = kRaftFileHeaderSize;   // the offset that the end mark states
+  std::uint64_t settled_end_ = kRaftFileHeaderSize;  // the same, as of the latest Settle
   bool names_node_log_ = false;
   bool has_shared_bytes_ = false;  // They are written, but not synced.
 };

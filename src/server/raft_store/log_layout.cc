@@ -83,6 +83,15 @@ void StoreRaftRecordChecksums(char* out, const RaftFileHeader& file, std::uint64
   StoreFixed32(out, RecordHeaderChecksum(out, file, offset));
 }
 
+std::string EncodeEndMark(const RaftFileHeader& file, std::uint64_t node_log,
+                          std::uint64_t synced) {
+  std::string mark(kRaftRecordHeaderSize, '\0');
+  StoreRaftRecordFields(mark.data(),
+                        {.index = node_log, .commit = synced, .type = RaftRecordType::kEndMark});
+  StoreRaftRecordChecksums(mark.data(), file, EndMarkOffset(file), 0);
+  return mark;
+}
+
 std::optional<RaftRecord> LoadRaftRecord(const char* bytes, const RaftFileHeader& file,
                                          std::uint64_t offset) {
   if (LoadFixed32(bytes + kRaftTagAt) != file.tag ||
@@ -98,7 +107,7 @@ std::optional<RaftRecord> LoadRaftRecord(const char* bytes, const RaftFileHeader
                           .unsynced = LoadFixed32(bytes + 48),
                           .type = static_cast<RaftRecordType>(bytes[52]),
                           .generation = LoadFixed32(bytes + 52) >> 8};
-  if (record.type < RaftRecordType::kData || record.type > RaftRecordType::kNodeLogMark ||
+  if (record.type < RaftRecordType::kData || record.type > RaftRecordType::kEndMark ||
       record.length > kMaxRaftPayload || record.unsynced > offset - kRaftFileHeaderSize) {
     return std::nullopt;
   }

@@ -77,9 +77,10 @@ enum class RaftRecordType : std::uint8_t {
   kMembers = 2,
   kSyncedMark = 3,
   kContinuedMark = 4,  // also proves that the next file was durable
-  // This mark is stored at the end of the file instead, and proves nothing. Its index is the ID of
-  // the node log that may have records which the file lacks, or 0 (see node_log.h).
-  kNodeLogMark = 5,
+  // This mark is stored at the end of the file instead, so that damage to the last entries does not
+  // take it along. Its `commit` is an offset before which the file's records were durable. Its
+  // index is the ID of the node log that may have records which the file lacks, or 0 (node_log.h).
+  kEndMark = 5,
 };
 
 struct RaftRecord {
@@ -94,6 +95,10 @@ struct RaftRecord {
   std::uint32_t generation = 0;
 
   bool is_mark() const { return type >= RaftRecordType::kSyncedMark; }
+  // Returns the offset before which this record, stored at `offset`, shows its file to be durable.
+  std::uint64_t SyncedEnd(std::uint64_t offset) const {
+    return type == RaftRecordType::kEndMark ? commit : offset - unsynced;
+  }
   EntryKind kind() const {
     return type == RaftRecordType::kMembers ? EntryKind::kMembers : EntryKind::kData;
   }
@@ -102,6 +107,12 @@ struct RaftRecord {
 constexpr std::uint64_t RaftRecordSize(std::uint64_t payload_bytes) {
   return (kRaftRecordHeaderSize + payload_bytes + 7) & ~std::uint64_t{7};
 }
+
+// Returns the offset of the end mark. Entries never use the last bytes of a file.
+constexpr std::uint64_t EndMarkOffset(const RaftFileHeader& file) {
+  return (file.size - kRaftRecordHeaderSize) / 8 * 8;
+}
+std::string EncodeEndMark(const RaftFileHeader& file, std::uint64_t node_log, std::uint64_t synced);
 
 // A record header is encoded in two steps, because the chained checksum covers the fields of the
 // first step. `out` has kRaftRecordHeaderSize bytes.

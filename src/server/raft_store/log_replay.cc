@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -118,10 +119,10 @@ Status CheckLogTail(LogFileReader& reader, const std::string& directory, Replaye
     if (!found) return OkStatus();
     offset = *found;
     ASSIGN_OR_RETURN(const std::optional<RaftRecord> record, reader.RecordAt(offset));
-    if (!record || record->type == RaftRecordType::kNodeLogMark) continue;
+    if (!record) continue;
     if (record->type == RaftRecordType::kContinuedMark)
       return MissingLogFile(directory, tail.header.number + 1, tail.header.number);
-    tail.synced = std::max(tail.synced, offset - record->unsynced);
+    tail.synced = std::max(tail.synced, record->SyncedEnd(offset));
     if (tail.synced > tail.end)
       return DamagedLogRecord(reader, log, fmt::format("the record at offset {}", offset));
     tail.generation = std::max(tail.generation, record->generation + 1);
@@ -168,6 +169,28 @@ Result<ReplayedLog> ReplayRaftLog(FileSystem& fs, const std::string& directory, 
     log.previous_tail->synced = log.tail.end;
   }
   return log;
+}
+
+Result<LogOutline> SalvageRaftLog(FileSystem& fs, const std::string& directory, GroupId group,
+                                  std::uint64_t applied_index) {
+  ASSIGN_OR_RETURN(const std::vector<std::uint64_t> numbers, ListRaftFiles(fs, directory));
+  ReplayedLog log;
+  for (const std::uint64_t number : numbers) {
+    Result<LogFileReader> reader = LogFileReader::Open(fs, RaftFilePath(directory, number));
+    if (!reader.ok() && reader.error().code() != Code::kCorruption) return reader.error();
+    if (!reader.ok() || reader->header().group != group || reader->header().number != number)
+      continue;
+    const RaftFileHeader& header = reader->header();
+    if (header.base.index <= applied_index) {
+      log = {};
+    } else if (log.outline.files().empty() || header.previous_checksum != log.tail.checksum ||
+               header.base != log.outline.last()) {
+      continue;
+    }
+    const Status replayed = ReplayLogFile(*reader, reader->size(), log);
+    if (!replayed.ok() && replayed.error().code() != Code::kCorruption) return replayed.error();
+  }
+  return std::move(log.outline);
 }
 
 }  // namespace beachdb::cluster

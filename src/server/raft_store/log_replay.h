@@ -3,7 +3,7 @@
 // A file is complete before the next one is started, and the next file's header says where it ends.
 // Only the newest file can therefore have a torn tail. Its records end at the first one that is not
 // valid. Every record states how much of its file was durable when it was written. If a later
-// record in the file states that the invalid one was durable, the log is damaged.
+// record in the file or its end mark states that the invalid one was durable, the log is damaged.
 #pragma once
 
 #include <cstdint>
@@ -44,5 +44,10 @@ struct ReplayedLog {
 // was absent while the log moved on.
 Result<ReplayedLog> ReplayRaftLog(FileSystem& fs, const std::string& directory, GroupId group,
                                   std::optional<std::uint64_t> applied_index = {});
+
+// Returns the outline of a damaged log, from the newest readable file that starts at or before
+// `applied_index` up to the first damage. The outline has no files if there is no such file.
+Result<LogOutline> SalvageRaftLog(FileSystem& fs, const std::string& directory, GroupId group,
+                                  std::uint64_t applied_index);
 
 }  // namespace beachdb::cluster

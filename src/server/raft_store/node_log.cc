@@ -20,18 +20,21 @@ NodeLog::Writer::Writer(NodeLog& log, std::function<void()> wake)
 NodeLog::Writer::~Writer() {
   MutexLock lock(log_.mu_);
   log_.kept_after_ = std::min(log_.kept_after_, needs_after_);
+  if (needs_after_ != UINT64_MAX) log_.kept_ends_.push_back(end_);
   std::erase(log_.writers_, this);
 }
 
 bool NodeLog::Writer::MayWrite(std::uint64_t bytes) {
   // Writing a large amount twice costs more than a sync.
   constexpr std::uint64_t kWriteBytesMax = 128u << 10;
-  if (bytes > std::min(kWriteBytesMax, log_.options_.file_bytes / 2) ||
-      log_.environment_.clock().MonotonicNanos() < log_.paused_until_)
-    return false;
+  if (bytes > std::min(kWriteBytesMax, log_.options_.file_bytes / 2) || is_paused()) return false;
   if (log_.exists_) return true;
   log_.options_.request_commit();
   return false;
+}
+
+bool NodeLog::Writer::is_paused() const {
+  return log_.environment_.clock().MonotonicNanos() < log_.paused_until_;
 }
 
 void NodeLog::Writer::Write(const SharedWrite& write) {
@@ -40,6 +43,8 @@ void NodeLog::Writer::Write(const SharedWrite& write) {
     MutexLock lock(log_.mu_);
     state_ = State::kPending;
     round_ = log_.round_;
+    end_ = {write.file_salt, write.offset + write.bytes.size()};
+    log_.unlisted_bytes_ += RaftRecordSize(payload->size());
     needs_after_ = std::min(needs_after_, log_.last_index_);
     log_.pending_.push_back(std::move(payload));
     if (log_.pending_.size() > 1) return;
@@ -70,6 +75,19 @@ std::uint64_t NodeLog::UnneededIndex() const {
   return index;
 }
 
+void NodeLog::AddFileEnds(std::vector<Payload>& writes) {
+  // With many replicas, the lists are spaced out so that they take at most half of the log.
+  constexpr std::uint64_t kFileEndBytes = 14;
+  if (writes.empty() || unlisted_bytes_ < kFileEndBytes * (writers_.size() + kept_ends_.size()))
+    return;
+  unlisted_bytes_ = 0;
+  std::vector<FileEnd> ends = kept_ends_;
+  for (const Writer* writer : writers_) {
+    if (writer->needs_after_ != UINT64_MAX) ends.push_back(writer->end_);
+  }
+  writes.push_back(std::make_shared<const std::string>(EncodeFileEnds(ends)));
+}
+
 void NodeLog::Commit() {
   std::vector<Payload> writes;
   std::uint64_t round = 0;
@@ -77,6 +95,7 @@ void NodeLog::Commit() {
   {
     MutexLock lock(mu_);
     writes.swap(pending_);
+    AddFileEnds(writes);
     round = round_++;
     unneeded_index = UnneededIndex();
   }

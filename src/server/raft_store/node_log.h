@@ -9,6 +9,8 @@
 //   2. The node log keeps a write until its file has been synced.
 //   3. The commit index in the node log's records is the last entry that no file needs. Only such
 //      entries are dropped, so a missing oldest file is noticed.
+//   4. A list of FileEnds has every file that needs an earlier entry. A file can thus prove that it
+//      is complete even if those entries are damaged.
 //
 // Thread safety: thread-safe, but only one thread at a time calls Commit, or uses one Writer.
 #pragma once
@@ -60,6 +62,8 @@ class NodeLog {
     std::uint64_t log_id() const { return log_.id_; }
     // Returns whether the node log exists and has room. The first call has it created.
     bool MayWrite(std::uint64_t bytes);
+    // Returns whether the node log takes no writes, because it has failed.
+    bool is_paused() const;
     void Write(const SharedWrite& write);
     State state() const { return state_; }
     // Returns whether the replica should sync its file, so that the node log can drop old writes.
@@ -73,7 +77,8 @@ class NodeLog {
     const std::function<void()> wake_;
     std::atomic<State> state_{State::kNotStored};
     std::atomic<bool> is_overdue_{false};
-    // The node log's mutex guards these two fields.
+    // The node log's mutex guards these fields.
+    FileEnd end_;                             // of the latest write
     std::uint64_t needs_after_ = UINT64_MAX;  // The file needs no entry up to this index.
     std::uint64_t round_ = 0;                 // the call of Commit that takes the latest write
   };
@@ -92,6 +97,8 @@ class NodeLog {
  private:
   // Returns the last entry that no file needs.
   std::uint64_t UnneededIndex() const REQUIRES(mu_);
+  // Appends the list of FileEnds to `writes`, if it is due.
+  void AddFileEnds(std::vector<Payload>& writes) REQUIRES(mu_);
   // Returns false if the files that are still needed leave no room for the writes.
   Result<bool> Store(const std::vector<Payload>& writes, std::uint64_t unneeded_index);
   void FinishRound(std::uint64_t round, bool is_stored) EXCLUDES(mu_);
@@ -115,6 +122,8 @@ class NodeLog {
   std::uint64_t last_index_ GUARDED_BY(mu_) = 0;
   // The least `needs_after_` of the writers that have ended without syncing their files.
   std::uint64_t kept_after_ GUARDED_BY(mu_) = UINT64_MAX;
+  std::vector<FileEnd> kept_ends_ GUARDED_BY(mu_);    // of those writers
+  std::uint64_t unlisted_bytes_ GUARDED_BY(mu_) = 0;  // of the entries since the latest list
 };
 
 }  // namespace beachdb::cluster

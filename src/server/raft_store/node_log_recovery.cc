@@ -1,10 +1,10 @@
 #include "raft_store/node_log_recovery.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
-
-#include <fmt/format.h>
 
 #include "base/failpoint.h"
 #include "base/try.h"
@@ -20,29 +20,23 @@
 namespace beachdb::cluster {
 namespace {
 
-constexpr std::string_view kNodeLogPrefix = "log-";
-
-// Entries never use the last bytes of a file, which are kept for a final mark.
-std::uint64_t NodeLogMarkOffset(const RaftFileHeader& header) {
-  return (header.size - kRaftRecordHeaderSize) / 8 * 8;
-}
-
 struct MarkedFile {
   std::string path;
   RaftFileHeader header;
   std::uint64_t node_log = 0;
+  std::uint64_t synced = 0;
 };
 
-// Returns the newest file of the Raft log in `directory`, if that has the mark of a node log.
+// Returns the newest file of the Raft log in `directory`, if that has an end mark.
 Result<std::optional<MarkedFile>> FindMarkedFile(FileSystem& fs, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::vector<std::uint64_t> numbers, ListRaftFiles(fs, directory));
   if (numbers.empty()) return std::optional<MarkedFile>();
   const std::string path = RaftFilePath(directory, numbers.back());
   ASSIGN_OR_RETURN(LogFileReader reader, LogFileReader::Open(fs, path));
   ASSIGN_OR_RETURN(const std::optional<RaftRecord> mark,
-                   reader.RecordAt(NodeLogMarkOffset(reader.header())));
-  if (!mark || mark->type != RaftRecordType::kNodeLogMark) return std::optional<MarkedFile>();
-  return std::optional(MarkedFile{path, reader.header(), mark->index});
+                   reader.RecordAt(EndMarkOffset(reader.header())));
+  if (!mark || mark->type != RaftRecordType::kEndMark) return std::optional<MarkedFile>();
+  return std::optional(MarkedFile{path, reader.header(), mark->index, mark->commit});
 }
 
 // Returns the ID of the node log that the replica at `path` needs, or 0.
@@ -57,42 +51,130 @@ Result<std::uint64_t> NodeLogOfReplica(FileSystem& fs, const std::string& path) 
   return marked.ok() && *marked ? (*marked)->node_log : std::uint64_t{0};
 }
 
-Result<LogOutline> ReadNodeLog(FileSystem& fs, const std::string& path, ClusterId cluster) {
+// Returns kCorruption unless the node log at `path` has every entry that a replica may need.
+Status CheckNodeLog(FileSystem& fs, const std::string& path, ClusterId cluster) {
   const Error missing(Code::kCorruption,
                       "it is missing or incomplete; if you have its files, put them back");
   ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
   if (!exists) return missing;
-  ASSIGN_OR_RETURN(ReplayedLog log, ReplayRaftLog(fs, path, {cluster, kNodeLogGroup}));
+  ASSIGN_OR_RETURN(const ReplayedLog log, ReplayRaftLog(fs, path, {cluster, kNodeLogGroup}));
   if (log.outline.files().empty() || log.outline.base().index > log.outline.commit())
     return missing;
-  return std::move(log.outline);
+  return OkStatus();
 }
 
-// Repeats the writes to `file` that the node log at `path` holds.
-Status RepeatWrites(FileSystem& fs, const std::string& path, const RaftFileHeader& header,
-                    File& file) {
-  ASSIGN_OR_RETURN(const LogOutline outline, ReadNodeLog(fs, path, header.group.cluster));
-  std::optional<LogFileReader> reader;
-  std::string payload;
-  for (std::uint64_t index = outline.commit() + 1; index <= outline.last().index; ++index) {
-    const std::uint64_t number = outline.FileOf(index).number;
-    if (!reader || reader->header().number != number) {
-      ASSIGN_OR_RETURN(reader, LogFileReader::Open(fs, RaftFilePath(path, number)));
+// Repeats the intact writes of a node log to one replica's file, and continues after any damage.
+class WriteRepeater {
+ public:
+  WriteRepeater(const RaftFileHeader& header, File& file) : header_(header), file_(file) {}
+
+  Status Run(FileSystem& fs, const std::string& path) {
+    ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
+    if (!exists) return OkStatus();
+    ASSIGN_OR_RETURN(const std::vector<std::uint64_t> numbers, ListRaftFiles(fs, path));
+    for (const std::uint64_t number : numbers) {
+      Result<LogFileReader> reader =
+          LogFileReader::OpenDespiteDamage(fs, RaftFilePath(path, number));
+      if (!reader.ok() && reader.error().code() != Code::kCorruption) return reader.error();
+      has_last_entry_ = false;
+      if (!reader.ok()) continue;
+      const ClusterId cluster = reader->header().group.cluster;  // is 0 if the header is damaged
+      if (cluster == 0 || cluster == header_.group.cluster) RETURN_IF_ERROR(ReadFile(*reader));
     }
-    const LogOutline::Slot& slot = outline.At(index);
-    ASSIGN_OR_RETURN(const std::optional<RaftRecord> record, reader->RecordAt(slot.offset));
-    ASSIGN_OR_RETURN(
-        const bool is_valid,
-        record ? reader->Verify(slot.offset, *record, slot.previous_checksum, &payload) : false);
-    const std::optional<SharedWrite> write = is_valid ? Decode<SharedWrite>(payload) : std::nullopt;
-    if (!write) return RaftFileDamage(reader->path(), slot.offset, "the record is damaged");
-    if (write->shard != header.group.group || write->file_salt != header.salt) continue;
-    if (write->offset < kRaftFileHeaderSize || write->offset > header.size ||
-        write->offset + write->bytes.size() > NodeLogMarkOffset(header))
-      return RaftFileDamage(reader->path(), slot.offset, "the write lies outside its file");
-    RETURN_IF_ERROR(file.WriteAt(write->offset, write->bytes));
+    return OkStatus();
   }
-  return OkStatus();
+
+  // Returns the offset up to which the file must have records, unless the damage hides it.
+  std::optional<std::uint64_t> needed_end() const {
+    return knows_end_ && has_last_entry_ ? std::optional(end_) : std::nullopt;
+  }
+
+ private:
+  Status ReadFile(LogFileReader& reader) {
+    has_last_entry_ = reader.size() >= reader.header().size;
+    std::uint32_t checksum = reader.header().checksum;
+    std::uint64_t intact_end = kRaftFileHeaderSize;
+    std::uint64_t synced = 0;
+    std::string payload;
+    for (std::uint64_t from = intact_end;;) {
+      ASSIGN_OR_RETURN(const std::optional<std::uint64_t> offset, reader.FindRecord(from));
+      if (!offset) break;
+      ASSIGN_OR_RETURN(const std::optional<RaftRecord> record, reader.RecordAt(*offset));
+      if (!record) return RaftFileDamage(reader.path(), *offset, "the record is unreadable");
+      from = *offset + RaftRecordSize(record->length);
+      if (record->type == RaftRecordType::kContinuedMark) has_last_entry_ = false;
+      synced = std::max(synced, record->SyncedEnd(*offset));
+      if (record->is_mark()) continue;
+      ASSIGN_OR_RETURN(
+          const bool is_intact,
+          reader.Verify(*offset, *record, std::exchange(checksum, record->checksum), &payload));
+      if (!is_intact) continue;
+      intact_end = from;
+      if (std::exchange(last_index_, record->index) + 1 != record->index) knows_end_ = false;
+      RETURN_IF_ERROR(OnEntry(payload, reader.path(), *offset));
+    }
+    if (synced > intact_end) has_last_entry_ = false;
+    return OkStatus();
+  }
+
+  Status OnEntry(std::string_view payload, const std::string& path, std::uint64_t offset) {
+    const std::optional<SharedWrite> write = Decode<SharedWrite>(payload);
+    if (!write) return RaftFileDamage(path, offset, "the entry is malformed");
+    if (write->shard == kFileEndsShard) {
+      const auto ends = Decode<std::vector<FileEnd>>(write->bytes);
+      if (!ends) return RaftFileDamage(path, offset, "the list of files is malformed");
+      knows_end_ = true;
+      const auto own = std::ranges::find(*ends, header_.salt, &FileEnd::file_salt);
+      if (own != ends->end()) end_ = std::max(end_, own->offset);
+    }
+    if (write->shard != header_.group.group || write->file_salt != header_.salt) return OkStatus();
+    if (write->offset < kRaftFileHeaderSize || write->offset > header_.size ||
+        write->offset + write->bytes.size() > EndMarkOffset(header_))
+      return RaftFileDamage(path, offset, "the write lies outside its file");
+    end_ = std::max(end_, write->offset + write->bytes.size());
+    return file_.WriteAt(write->offset, write->bytes);
+  }
+
+  const RaftFileHeader& header_;
+  File& file_;
+  std::uint64_t last_index_ = 0;
+  std::uint64_t end_ = kRaftFileHeaderSize;
+  bool knows_end_ = false;       // No entry is lost since the latest list of FileEnds.
+  bool has_last_entry_ = false;  // Nothing shows that a durable entry follows the last intact one.
+};
+
+// Returns whether the file has valid records up to `end`. It writes them again, because a sync that
+// failed in the previous process may have left them only in memory.
+Result<bool> RewriteIfComplete(FileSystem& fs, File& file, std::uint64_t end) {
+  ASSIGN_OR_RETURN(LogFileReader reader, LogFileReader::Open(fs, file.path()));
+  std::uint32_t checksum = reader.header().checksum;
+  for (std::uint64_t offset = kRaftFileHeaderSize; offset < end;) {
+    ASSIGN_OR_RETURN(const std::optional<RaftRecord> record, reader.RecordAt(offset));
+    if (!record || record->is_mark()) return false;
+    ASSIGN_OR_RETURN(const bool is_intact, reader.Verify(offset, *record, checksum));
+    if (!is_intact) return false;
+    checksum = record->checksum;
+    offset += RaftRecordSize(record->length);
+  }
+  std::string records(end - kRaftFileHeaderSize, '\0');
+  ASSIGN_OR_RETURN(const std::size_t got, file.ReadAt(kRaftFileHeaderSize, records));
+  if (got < records.size()) return false;
+  RETURN_IF_ERROR(file.WriteAt(kRaftFileHeaderSize, records));
+  return true;
+}
+
+// Gives `file` all its records from the node log at `path`, or returns why it cannot.
+Result<NodeLogUse> CompleteFile(FileSystem& fs, const std::string& path,
+                                const RaftFileHeader& header, File& file) {
+  const Status checked = CheckNodeLog(fs, path, header.group.cluster);
+  if (!checked.ok() && checked.error().code() != Code::kCorruption) return checked.error();
+  WriteRepeater repeater(header, file);
+  RETURN_IF_ERROR(repeater.Run(fs, path));
+  if (checked.ok()) return NodeLogUse();
+  const std::optional<std::uint64_t> end = repeater.needed_end();
+  ASSIGN_OR_RETURN(const bool is_complete, end ? RewriteIfComplete(fs, file, *end) : false);
+  if (!is_complete) return checked.error();
+  return NodeLogUse{checked};
 }
 
 }  // namespace
@@ -101,28 +183,30 @@ std::string NodeLogPath(const std::string& folder, std::uint64_t id) {
   return JoinPath(folder, std::string(kNodeLogPrefix) + IdText(id));
 }
 
-Status WriteNodeLogMark(File& file, const RaftFileHeader& header, std::uint64_t id) {
-  const std::uint64_t offset = NodeLogMarkOffset(header);
-  char mark[kRaftRecordHeaderSize];
-  StoreRaftRecordFields(mark, {.index = id, .type = RaftRecordType::kNodeLogMark});
-  StoreRaftRecordChecksums(mark, header, offset, 0);
-  return file.WriteAt(offset, {mark, sizeof mark});
+std::string EncodeFileEnds(const std::vector<FileEnd>& ends) {
+  return Encode(SharedWrite{.shard = kFileEndsShard, .bytes = Encode(ends)});
 }
 
-Status RestoreFromNodeLog(FileSystem& fs, const std::string& directory) {
+Result<NodeLogUse> RestoreFromNodeLog(FileSystem& fs, const std::string& directory) {
+  NodeLogUse use;
   ASSIGN_OR_RETURN(const std::optional<MarkedFile> marked, FindMarkedFile(fs, directory));
-  if (!marked) return OkStatus();
-  const auto& [path, header, id] = *marked;
+  if (!marked) return use;
+  const auto& [path, header, id, synced] = *marked;
   ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
   if (id != 0) {
     const std::string log = NodeLogPath(DirectoryAbove(DirectoryAbove(directory)), id);
-    RETURN_IF_ERROR(RepeatWrites(fs, log, header, *file)
-                        .WithContext(fmt::format("{} needs the node log {}: ", path, log)));
+    const Result<NodeLogUse> completed = CompleteFile(fs, log, header, *file);
+    if (!completed.ok()) {
+      const Error cause = completed.error().WithContext("it needs the node log " + log + ": ");
+      return RaftFileError(path, EndMarkOffset(header), cause);
+    }
+    use = *completed;
     // FAILPOINT: node_log_restore_sync
     RETURN_IF_ERROR(SyncStep("node_log_restore_sync", [&] { return file->Sync(); }));
   }
-  // An empty mark is written again too, because its sync may have failed in the previous process.
-  return WriteNodeLogMark(*file, header, 0);
+  // A mark without a name is written again too, because its sync may have failed before.
+  RETURN_IF_ERROR(file->WriteAt(EndMarkOffset(header), EncodeEndMark(header, 0, synced)));
+  return use;
 }
 
 Status RemoveOtherNodeLogs(FileSystem& fs, const std::string& folder, std::uint64_t id) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "beachdb/result.h"
 #include "io/file_system.h"
@@ -27,16 +28,30 @@ struct SharedWrite {
   }
 };
 
+// The offset up to which a replica's file has been written.
+struct FileEnd {
+  std::uint64_t file_salt = 0;
+  std::uint64_t offset = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.file_salt, self.offset); }
+};
+
+// A list of FileEnds is stored as a SharedWrite of this shard, which no replica has.
+inline constexpr std::uint32_t kFileEndsShard = 0;
+// Returns the payload of the entry.
+std::string EncodeFileEnds(const std::vector<FileEnd>& ends);
+
 // `folder` holds the directories of the replicas.
 std::string NodeLogPath(const std::string& folder, std::uint64_t id);
 
-// Makes a log file name the node log on which it depends, or none if `id` is 0. Does not sync.
-Status WriteNodeLogMark(File& file, const RaftFileHeader& header, std::uint64_t id);
+struct NodeLogUse {
+  Status harmless_damage = {};  // The node log is damaged, but the file is known to be complete.
+};
 
 // Completes the newest file of the Raft log in `directory`, if that names a node log. After its
 // next sync, the file no longer needs the node log. Returns kCorruption, and leaves the name in
-// place, if the node log is missing or damaged.
-Status RestoreFromNodeLog(FileSystem& fs, const std::string& directory);
+// place, if the node log is so damaged or incomplete that the file may lack a durable record.
+Result<NodeLogUse> RestoreFromNodeLog(FileSystem& fs, const std::string& directory);
 
 // Removes all node logs but that with `id` and those that a set-aside replica needs.
 // REQUIRES: this process has opened every replica.

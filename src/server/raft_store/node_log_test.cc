@@ -4,6 +4,7 @@
 #include <array>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <gmock/gmock.h>
 
@@ -86,17 +87,74 @@ TEST_F(NodeLogTest, OneCommitRestoresTheWritesOfAllReplicas) {
   }
 }
 
-TEST_F(NodeLogTest, AReplicaIsRefusedWhileAnyNeededFileIsAbsent) {
+TEST_F(NodeLogTest, AReplicaThatLacksAWriteIsRefusedWhileItsCopyIsAbsent) {
+  const std::string file = RaftFilePath("/shards/2/raft", 1);
+  const std::string before = disk_.Contents(file);
   ASSERT_TRUE(Write(0));
-  for (int i = 0; i < 14; ++i) Write(1);
+  for (int i = 0; i < 10; ++i) Write(1);
   Crash();
-  for (const std::string& absent :
-       {path_, RaftFilePath(path_, 1), RaftFilePath(path_, 2), RaftFilePath(path_, 3)}) {
+  ASSERT_EQ(ListRaftFiles(disk_, path_)->size(), 3u);
+  // Without the newest file, nothing says which writes the replica lacks.
+  for (const std::string& absent : {path_, RaftFilePath(path_, 1), RaftFilePath(path_, 3)}) {
+    disk_.SetContents(file, before);
     ASSERT_TRUE(disk_.Rename(absent, absent + ".away").ok());
     EXPECT_THAT(Open(0), HasSubstr("needs the node log " + path_)) << absent;
     ASSERT_TRUE(disk_.Rename(absent + ".away", absent).ok());
   }
   EXPECT_EQ(Open(0), "ok");
+}
+
+// After a kill, the replicas' own files are complete. After a power cut, they have only what was
+// synced. Replica 0 has been idle since its write, and the last round of the node log is replica
+// 1's.
+TEST_F(NodeLogTest, DamageCondemnsOnlyTheReplicasThatMayLackAWrite) {
+  const std::array files{RaftFilePath("/shards/2/raft", 1), RaftFilePath("/shards/3/raft", 1)};
+  const std::array synced{disk_.Contents(files[0]), disk_.Contents(files[1])};
+  for (const std::uint32_t replica : {1, 0, 1, 1, 1}) ASSERT_TRUE(Write(replica));
+  Crash();
+  const std::array written{disk_.Contents(files[0]), disk_.Contents(files[1])};
+  int refusals = 0;
+  const std::vector<std::uint64_t> numbers = *ListRaftFiles(disk_, path_);
+  for (const std::uint64_t number : numbers) {
+    const std::string damaged = RaftFilePath(path_, number);
+    const std::string good = disk_.Contents(damaged);
+    for (std::size_t offset = 0; offset < good.size(); offset += 3) {
+      SCOPED_TRACE(damaged + " at " + std::to_string(offset));
+      std::string bytes = good;
+      bytes[offset] = static_cast<char>(bytes[offset] ^ (1 << offset % 8));
+      disk_.SetContents(damaged, bytes);
+      for (const std::uint32_t replica : {0, 1}) {
+        disk_.SetContents(files[replica], written[replica]);
+        ASSERT_EQ(Open(replica), "ok");
+        EXPECT_EQ(logs_[replica]->last_index(), replica == 0 ? 2 : 5);
+        Crash();
+
+        disk_.SetContents(files[replica], synced[replica]);
+        if (const std::string error = Open(replica); error != "ok") {
+          ++refusals;
+          EXPECT_THAT(error, HasSubstr(damaged));
+          EXPECT_THAT(error, HasSubstr("rejoin / --shard " + std::to_string(2 + replica) + "`"));
+          continue;
+        }
+        // Only the last round can pass for a torn write.
+        EXPECT_GE(logs_[replica]->last_index(), replica == 0 ? 2 : 4);
+        Crash();
+      }
+    }
+    disk_.SetContents(damaged, good);
+  }
+  EXPECT_GT(refusals, 0);
+}
+
+TEST_F(NodeLogTest, ASettledReplicaNeedsNoNodeLogAfterAPowerCut) {
+  ASSERT_TRUE(disk_.SyncDirectory("/").ok() && disk_.SyncDirectory("/shards").ok());
+  ASSERT_TRUE(Write(0));
+  ASSERT_TRUE(logs_[0]->Settle().ok());
+  Crash();
+  disk_.CutPower({}, 1);
+  ASSERT_TRUE(RemoveOtherNodeLogs(disk_, "/shards", node_log_.id() + 1).ok());
+  ASSERT_EQ(Open(0), "ok");
+  EXPECT_EQ(logs_[0]->last_index(), 2);
 }
 
 TEST_F(NodeLogTest, AClosedReplicaNeedsNoNodeLog) {
@@ -145,6 +203,11 @@ TEST_F(NodeLogTest, TheReplicasSyncTheirOwnFilesAfterAFailedSync) {
   EXPECT_FALSE(Write(0));
   EXPECT_TRUE(logs_[1]->is_file_overdue());
   EXPECT_THAT(warnings_, HasSubstr("until the node restarts"));
+
+  ASSERT_TRUE(logs_[0]->MarkDurable().ok());
+  Crash();
+  ASSERT_TRUE(RemoveOtherNodeLogs(disk_, "/shards", node_log_.id() + 1).ok());
+  EXPECT_EQ(Open(0), "ok") << "The file no longer names the node log.";
 }
 
 }  // namespace

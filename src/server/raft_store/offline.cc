@@ -15,12 +15,14 @@
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "io/environment.h"
+#include "raft_store/clock_file.h"
 #include "raft_store/missing_files.h"
 #include "raft_store/raft_files.h"
 #include "raft_store/raft_log.h"
 #include "raft_store/replica_directory.h"
 #include "raft_store/set_aside.h"
 #include "raft_store/vote_file.h"
+#include "server_base/clock_records.h"
 #include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
@@ -79,14 +81,18 @@ class StoppedMember {
     if (!report.database.ok()) return report;
     MemberReport with_log = report;
     report.log = ReportLog(with_log);
-    return report.log.ok() ? with_log : report;
+    if (report.log.ok()) return with_log;
+    if (report.log.error().code() != Code::kCorruption) return report;
+    MemberReport salvaged = report;
+    if (const Status read = ReportSalvagedLog(salvaged); !read.ok()) report.log = read;
+    return salvaged.log_salvaged ? salvaged : report;
   }
 
   Result<NodeIdentity> Recover() {
     RETURN_IF_ERROR(CheckIsWhole());
-    RETURN_IF_ERROR(ReportOfSurvivor());
+    ASSIGN_OR_RETURN(const MemberReport report, ReportOfSurvivor());
     RETURN_IF_ERROR(Begin(Unfinished::kRecover));
-    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
+    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog(report));
     ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
     const std::uint32_t version = old.members.version;
     const NodeIdentity identity{
@@ -98,6 +104,9 @@ class StoppedMember {
     RETURN_IF_ERROR(
         WriteAppliedState(db, {identity.cluster, start, std::min(old.time_ms, NowMs()), members}));
     RETURN_IF_ERROR(db.Flush());
+    // A time that was ahead of the system clock has just been set back to it.
+    ASSIGN_OR_RETURN(const std::int64_t lead_ms, ReadClockLead(db));
+    RETURN_IF_ERROR(RecreateClockFile(std::min<std::int64_t>(lead_ms, 0)));
     RETURN_IF_ERROR(db.Close());
     RETURN_IF_ERROR(CreateMarker(fs_, directory_, kLogPendingName));
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
@@ -112,12 +121,14 @@ class StoppedMember {
       return Refusal("this node has been removed: recover from another survivor");
     if (shard_ == kRootShard) RETURN_IF_ERROR(CheckLostNodes(report, lost));
     RETURN_IF_ERROR(Begin(Unfinished::kRecover));
-    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
+    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog(report));
     ASSIGN_OR_RETURN(AppliedState state, ReadAppliedState(db));
     state.position = {state.position.index + kRecoveryGap, state.position.term + kRecoveryGap};
     state.members = MembersAfterRecovery(state.members, self, lost);
     RETURN_IF_ERROR(WriteAppliedState(db, state));
     RETURN_IF_ERROR(db.Flush());
+    ASSIGN_OR_RETURN(const std::int64_t lead_ms, ReadClockLead(db));
+    RETURN_IF_ERROR(RecreateClockFile(lead_ms));
     RETURN_IF_ERROR(db.Close());
     RETURN_IF_ERROR(CreateRaftFiles(environment_, directory_, group(), state.position));
     // The data is now the reference for all other replicas.
@@ -131,7 +142,7 @@ class StoppedMember {
     return LinkAll(directory_, names, copy);
   }
 
-  Status Leave() {
+  Status Leave(const LeadRemover& remove_lead) {
     RETURN_IF_ERROR(CheckIsWhole());
     ASSIGN_OR_RETURN(const MemberReport report, SoundReport(Unfinished::kLeave));
     if (node_.unfinished == Unfinished::kNone &&
@@ -142,10 +153,10 @@ class StoppedMember {
     }
     if (node_.unfinished == Unfinished::kNone) RETURN_IF_ERROR(PrepareToLeave(report));
     RETURN_IF_ERROR(Begin(Unfinished::kLeave));
-    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
-    RETURN_IF_ERROR(db.DeleteRange(kStatePrefix, kStateEnd));
-    RETURN_IF_ERROR(db.Flush());
-    RETURN_IF_ERROR(db.Close());
+    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog(report));
+    ASSIGN_OR_RETURN(const std::int64_t lead_ms, ReadClockLead(db));
+    RETURN_IF_ERROR(lead_ms == 0 ? CloseWithoutState(db)
+                                 : ReplaceWithConvertedCopy(db, lead_ms, remove_lead));
     RETURN_IF_ERROR(MoveDatabaseToTop());
     return RemoveMemberFiles();
   }
@@ -291,8 +302,44 @@ class StoppedMember {
           RaftDirectory(directory_), report.applied.position.index));
     }
     ASSIGN_OR_RETURN(Db db, Db::Open(directory_, options_));
-    RETURN_IF_ERROR(ApplyLog(db));
+    RETURN_IF_ERROR(ApplyLog(db, report));
     return db.Close();
+  }
+
+  static Status CloseWithoutState(Db& db) {
+    RETURN_IF_ERROR(db.DeleteRange(kStatePrefix, kStateEnd));
+    RETURN_IF_ERROR(db.Flush());
+    return db.Close();
+  }
+
+  // Works like CloseWithoutState, and converts the expiry times to the system clock. That is not
+  // atomic, so it happens in a checkpoint, which then takes the place of the database.
+  Status ReplaceWithConvertedCopy(Db& db, std::int64_t lead_ms,
+                                  const LeadRemover& remove_lead) const {
+    if (!remove_lead) return Refusal("the expiry times need a conversion: use beach cluster leave");
+    const std::string work = PathOf(kFetchFolder);
+    RETURN_IF_ERROR(RemoveTree(fs_, work));
+    RETURN_IF_ERROR(db.Checkpoint(work));
+    RETURN_IF_ERROR(db.Close());
+    ASSIGN_OR_RETURN(Db copy, Db::Open(work, options_));
+    RETURN_IF_ERROR(copy.SetClockMs([] { return std::uint64_t{0}; }));
+    RETURN_IF_ERROR(remove_lead(copy, lead_ms));
+    RETURN_IF_ERROR(CloseWithoutState(copy));
+
+    ASSIGN_OR_RETURN(const std::string original, EnginePath(fs_, directory_));
+    const std::string folder = EngineFolderName(environment_.Seed());
+    RETURN_IF_ERROR(fs_.Rename(work, PathOf(folder)));
+    RETURN_IF_ERROR(FinishStep());
+    RETURN_IF_ERROR(ReplaceFileDurably(fs_, directory_, kEngineName, EncodeEngineFile(folder)));
+    return original == directory_ ? RemoveEngineFiles(fs_, original) : RemoveTree(fs_, original);
+  }
+
+  // The file CLOCK has gone with the log. Without it, the node would take the lead of the cluster's
+  // time for downtime, and would let keys expire early.
+  Status RecreateClockFile(std::int64_t lead_ms) const {
+    if (lead_ms == 0) return OkStatus();
+    RETURN_IF_ERROR(CreateRaftDirectory(fs_, RaftDirectory(directory_)));
+    return WriteClockFile(fs_, directory_, -lead_ms);
   }
 
   Status RemoveMemberFiles() const {
@@ -313,6 +360,10 @@ class StoppedMember {
     ASSIGN_OR_RETURN(const std::vector<std::uint64_t> files, ListRaftFiles(fs_, path));
     if (!has_vote && files.empty()) return std::unique_ptr<RaftLog>();
     return RaftLog::Open(environment_, path, group(), {.applied_index = applied_index});
+  }
+
+  Result<std::unique_ptr<RaftLog>> SalvageLog(std::uint64_t applied_index) const {
+    return RaftLog::Salvage(environment_, RaftDirectory(directory_), group(), applied_index);
   }
 
   // Returns the term of the stored vote, or nullopt if there is no vote file.
@@ -355,13 +406,27 @@ class StoppedMember {
                                applied.index, log->base().index));
     }
     report.log_ignored = log->TermAt(applied.index) != applied.term;
-    if (report.log_ignored) return OkStatus();
-    report.commit_index = std::clamp(log->commit(), applied.index, log->last_index());
-    for (const EntryOutline& outline : log->Outline()) {
+    return report.log_ignored ? OkStatus() : ReportEntries(*log, report);
+  }
+
+  Status ReportSalvagedLog(MemberReport& report) const {
+    const LogPosition applied = report.applied.position;
+    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, SalvageLog(applied.index));
+    if (log == nullptr || log->TermAt(applied.index) != applied.term) return OkStatus();
+    RETURN_IF_ERROR(ReportEntries(*log, report));
+    report.term = report.last.term;
+    report.log_salvaged = true;
+    return OkStatus();
+  }
+
+  static Status ReportEntries(RaftLog& log, MemberReport& report) {
+    const LogPosition applied = report.applied.position;
+    report.commit_index = std::clamp(log.commit(), applied.index, log.last_index());
+    for (const EntryOutline& outline : log.Outline()) {
       if (outline.index <= applied.index) continue;
       report.last = {outline.index, outline.term};
       if (outline.kind != EntryKind::kMembers) continue;
-      ASSIGN_OR_RETURN(const LogEntry entry, log->Read(outline.index));
+      ASSIGN_OR_RETURN(const LogEntry entry, log.Read(outline.index));
       ASSIGN_OR_RETURN(report.members, DecodeMembers(*entry.payload));
       if (outline.index <= report.commit_index) report.committed_members = report.members;
     }
@@ -369,12 +434,15 @@ class StoppedMember {
   }
 
   // Returns the report, or an error unless `operation` can read both the database and the log.
+  // Only a recovery accepts a log that is readable in part.
   Result<MemberReport> SoundReport(Unfinished operation) const {
     RETURN_IF_ERROR(CheckNoOtherIsUnfinished(operation));
     MemberReport report = Report();
     RETURN_IF_ERROR(report.database);
-    if (report.log.ok()) return report;
-    if (report.log.error().code() != Code::kCorruption) return report.log.error();
+    if (report.log.ok() || (report.log_salvaged && operation == Unfinished::kRecover))
+      return report;
+    if (report.log.error().code() != Code::kCorruption || report.log_salvaged)
+      return report.log.error();
     return Error(Code::kCorruption,
                  fmt::format("{}; to go on without the log, and lose the writes after index {}, "
                              "move {} away",
@@ -396,12 +464,14 @@ class StoppedMember {
         "cluster or a database of its own: restore a backup, or use beach export");
   }
 
-  Status ApplyLog(Db& db) const {
+  Status ApplyLog(Db& db, const MemberReport& report) const {
     ASSIGN_OR_RETURN(AppliedState state, ReadAppliedState(db));
     // No compaction may remove a key that has not expired by the time that the node will continue
     // at.
     RETURN_IF_ERROR(db.SetClockMs([time = std::min(state.time_ms, NowMs())] { return time; }));
-    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog(state.position.index));
+    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, report.log_salvaged
+                                                             ? SalvageLog(state.position.index)
+                                                             : OpenLog(state.position.index));
     if (log == nullptr || log->TermAt(state.position.index) != state.position.term)
       return OkStatus();
     std::vector<LogEntry> entries;
@@ -418,15 +488,16 @@ class StoppedMember {
     return db.Flush();
   }
 
-  Result<Db> ApplyAndRemoveLog() const {
+  Result<Db> ApplyAndRemoveLog(const MemberReport& report) const {
     ASSIGN_OR_RETURN(Db db, Db::Open(directory_, options_));
-    RETURN_IF_ERROR(ApplyLog(db));
+    RETURN_IF_ERROR(ApplyLog(db, report));
     // The log is renamed first, because a partly removed log would look damaged.
     const std::string log = RaftDirectory(directory_);
     ASSIGN_OR_RETURN(const bool exists, fs_.Exists(log));
     if (exists) {
       RETURN_IF_ERROR(RemoveTree(fs_, log + ".applied"));
-      RETURN_IF_ERROR(fs_.Rename(log, log + ".applied"));
+      RETURN_IF_ERROR(fs_.Rename(
+          log, report.log_salvaged ? PathOf(OldLogName(environment_.Seed())) : log + ".applied"));
       RETURN_IF_ERROR(FinishStep());
     }
     RETURN_IF_ERROR(RemoveTree(fs_, log + ".applied"));
@@ -554,9 +625,9 @@ Status CopyReplica(const std::string& directory, const Options& options, const s
   return StoppedMember::Unlocked(directory, options).CopyTo(copy);
 }
 
-Status Leave(const std::string& directory, const Options& options) {
+Status Leave(const std::string& directory, const Options& options, const LeadRemover& remove_lead) {
   ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
-  return member.Leave();
+  return member.Leave(remove_lead);
 }
 
 Result<Rejoined> Rejoin(const std::string& directory, const Options& options) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 
@@ -24,7 +25,9 @@ namespace beachdb::cluster {
 struct MemberReport {
   NodeFile node;
   Status database = {};  // If this is an error, the fields below are empty.
-  Status log = {};       // If this is an error, the fields below describe the database alone.
+  // If this is an error, the fields below cover only the entries before the damage.
+  Status log = {};
+  bool log_salvaged = false;  // The log is damaged, but it continues the database.
   AppliedState applied;
   // True if the log does not contain the applied position, which happens after a crash during the
   // installation of a snapshot. Such a log is ignored, as it is by the server.
@@ -54,7 +57,8 @@ Result<MemberReport> Inspect(const std::string& directory, const Options& option
 
 // Applies the whole log, including entries that are not known to be committed, and makes the node
 // the only voter of a cluster with a new ID. If the stored time is ahead of the system clock, it is
-// set back. Returns the new identity.
+// set back. Of a damaged log, it applies the entries before the damage, and keeps the files in a
+// folder old-raft-*. Returns the new identity.
 Result<NodeIdentity> Recover(const std::string& directory, const Options& options);
 
 // The recovery of a sharded cluster's group adds this to its index, its term and its revision, so
@@ -77,9 +81,15 @@ Result<AppliedState> RecoverReplica(const std::string& directory, const Options&
 // Links all files of the replica in `directory` into the directory `copy`, durably.
 Status CopyReplica(const std::string& directory, const Options& options, const std::string& copy);
 
+// Subtracts `lead_ms` from all expiry times of a database, and deletes the record of the lead (see
+// server_base/clock_records.h). The change need not be atomic.
+using LeadRemover = std::function<Status(Db& db, std::int64_t lead_ms)>;
+
 // Turns the directory of a cluster's only member into a standalone database, which keeps all
-// writes.
-Status Leave(const std::string& directory, const Options& options);
+// writes. If the cluster's time differs from the system clock, `remove_lead` converts the expiry
+// times, and the call fails without it.
+Status Leave(const std::string& directory, const Options& options,
+             const LeadRemover& remove_lead = nullptr);
 
 struct Rejoined {
   NodeIdentity identity;

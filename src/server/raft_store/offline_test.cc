@@ -8,16 +8,19 @@
 
 #include <gtest/gtest.h>
 
+#include "base/coding.h"
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "format/member_files.h"
 #include "format/text_line.h"
+#include "raft_store/clock_file.h"
 #include "raft_store/missing_files.h"
 #include "raft_store/offline_shards.h"
 #include "raft_store/raft_log.h"
 #include "raft_store/replica_directory.h"
 #include "raft_store/set_aside.h"
 #include "raft_store/vote_file.h"
+#include "server_base/clock_records.h"
 #include "server_base/data_directory.h"
 #include "server_base/served_db.h"
 #include "sim/fault_file_system.h"
@@ -593,6 +596,68 @@ TEST(OfflineTest, LeaveGivesAStandaloneDatabaseAndSurvivesPowerCuts) {
           EXPECT_FALSE(*m.disk.Exists("/d/" + name)) << name;
         EXPECT_TRUE(CheckDirectoryWithoutNode(m.disk, "/d").ok());
         EXPECT_TRUE(Db::Open("/d", m.options()).ok());
+      });
+}
+
+// Stores a lead of the cluster's time, as a leader does after a correction of the system clocks.
+void StoreClockLead(Machine& m, std::int64_t lead_ms) {
+  std::string lead;
+  PutFixed64(lead, static_cast<std::uint64_t>(lead_ms));
+  EXPECT_TRUE(Db::Open("/d", m.options())->Put(kClockLeadKey, lead).ok());
+}
+
+TEST(OfflineTest, LeaveConvertsTheExpiryTimesOnceDespitePowerCuts) {
+  // Each conversion adds a key, and has two durable steps.
+  const auto convert = [](Db& db, std::int64_t lead_ms) -> Status {
+    ASSIGN_OR_RETURN(const auto earlier, db.Get(std::to_string(lead_ms)));
+    RETURN_IF_ERROR(db.Put(earlier ? "twice" : std::to_string(lead_ms), ""));
+    RETURN_IF_ERROR(db.Flush());
+    return db.Delete(kClockLeadKey);
+  };
+  for (const bool in_subfolder : {false, true}) {
+    Machine machine;
+    StoreClockLead(machine, -5000);
+    machine.MakeMember(false, in_subfolder);
+    CutPowerDuring(
+        machine, [&](Machine& m) { return Leave("/d", m.options(), convert).ok(); },
+        [](Machine& m) { return !m.disk.Has("/d/NODE"); },
+        [](Machine& m) {
+          EXPECT_EQ(m.KeysIn(), (Keys{"-5000", "new", "old"}));
+        });
+  }
+}
+
+TEST(OfflineTest, RecoverDoesNotTakeTheLeadOfTheSystemClockForDowntime) {
+  Machine m;
+  StoreClockLead(m, -5000);
+  m.MakeMember(true, false);
+  ASSERT_TRUE(Recover("/d", m.options()).ok());
+  EXPECT_EQ(*ReadClockFile(m.disk, "/d"), 5000);
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+}
+
+TEST(OfflineTest, RecoverKeepsTheEntriesBeforeADamagedOne) {
+  Machine machine;
+  const NodeIdentity old = machine.MakeMember(false, false);
+  {
+    const auto log = *RaftLog::Open(machine.world, "/d/raft", {old.cluster});
+    log->Append({4, 2, EntryKind::kData, std::make_shared<const std::string>("damaged")}, 2);
+    ASSERT_TRUE(log->Sync().ok() && log->Settle().ok());
+  }
+  std::string bytes = machine.disk.Contents("/d/raft/000002.raft");
+  bytes.at(bytes.find("damaged")) ^= 1;
+  machine.disk.SetContents("/d/raft/000002.raft", bytes);
+  EXPECT_TRUE(IsRefused(Leave("/d", machine.options()), "`beach cluster recover /d`"));
+  EXPECT_EQ(Inspect("/d", machine.options())->last.index, 3u);
+  CutPowerDuring(
+      machine, [](Machine& m) { return Recover("/d", m.options()).ok(); },
+      [&](Machine& m) { return IdentityOn(m).node != 0 && IdentityOn(m).cluster != old.cluster; },
+      [](Machine& m) {
+        EXPECT_EQ(m.KeysIn(), (Keys{"new", "old", "state"}));
+        const auto is_old_log = [](const std::string& name) {
+          return name.starts_with("old-raft");
+        };
+        EXPECT_EQ(std::ranges::count_if(m.disk.List("/d").value(), is_old_log), 1);
       });
 }
 

@@ -9,6 +9,7 @@
 #include "base/coding.h"
 #include "base/failpoint.h"
 #include "base/try.h"
+#include "format/member_files.h"
 
 namespace beachdb::cluster {
 
@@ -65,10 +66,19 @@ Status CheckFileGroup(GroupId found, GroupId want) {
 }
 
 Error RaftFileError(const std::string& path, std::uint64_t offset, const Error& cause) {
-  return Error(cause.code(),
-               fmt::format("{} at offset {}: {}; to discard this node's copy of the data and fetch "
-                           "it from the other members, run `beach cluster rejoin {}`",
-                           path, offset, cause.message(), DirectoryAbove(DirectoryAbove(path))));
+  const auto name_of = [](const std::string& one) { return one.substr(one.rfind('/') + 1); };
+  const std::string problem = fmt::format("{} at offset {}: {}", path, offset, cause.message());
+  if (name_of(DirectoryAbove(path)).starts_with(kNodeLogPrefix)) return {cause.code(), problem};
+  std::string arguments = DirectoryAbove(DirectoryAbove(path));
+  const std::string name = name_of(arguments);
+  if (const std::string above = DirectoryAbove(arguments);
+      name_of(above) == kShardsFolder && name.find_first_not_of("0123456789") == std::string::npos)
+    arguments = DirectoryAbove(above) + " --shard " + name;
+  return {cause.code(),
+          fmt::format("{0}; to discard this node's copy of the data and fetch it from the other "
+                      "members, run `beach cluster rejoin {1}`. If they have no quorum, `beach "
+                      "cluster recover {1}` continues with the entries that are still readable",
+                      problem, arguments)};
 }
 
 Error RaftFileDamage(const std::string& path, std::uint64_t offset, std::string cause) {

@@ -19,6 +19,7 @@ namespace beachdb::cluster {
 
 inline constexpr std::string_view kRaftLogSuffix = ".raft";
 inline constexpr std::string_view kRaftSpareSuffix = ".spare";
+inline constexpr std::string_view kNodeLogPrefix = "log-";  // of a node log's folder in shards/
 
 // Returns the directory that contains `path`.
 std::string DirectoryAbove(std::string_view path);
@@ -41,7 +42,8 @@ GroupId GroupOfIdentity(const DatabaseId& identity);
 // Returns kCorruption, naming both groups, unless they are equal.
 Status CheckFileGroup(GroupId found, GroupId want);
 
-// Returns `cause` with the file, the offset and the remedy added to its message.
+// Returns `cause` with the file, the offset and the remedy added to its message. A file of a node
+// log gets no remedy, because that depends on the replica that needs it.
 Error RaftFileError(const std::string& path, std::uint64_t offset, const Error& cause);
 // Returns kCorruption with the same additions.
 Error RaftFileDamage(const std::string& path, std::uint64_t offset, std::string cause);

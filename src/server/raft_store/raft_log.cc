@@ -31,6 +31,19 @@ Result<std::unique_ptr<RaftLog>> RaftLog::Open(Environment& environment,
   return log;
 }
 
+Result<std::unique_ptr<RaftLog>> RaftLog::Salvage(Environment& environment,
+                                                  const std::string& directory, GroupId group,
+                                                  std::uint64_t applied_index) {
+  FileSystem& fs = environment.file_system();
+  // Even a node log that is too damaged to complete the file restores its intact writes.
+  const Result<NodeLogUse> restored = RestoreFromNodeLog(fs, directory);
+  if (!restored.ok() && restored.error().code() != Code::kCorruption) return restored.error();
+  std::unique_ptr<RaftLog> log(new RaftLog(environment, directory, group, {}));
+  ASSIGN_OR_RETURN(log->outline_, SalvageRaftLog(fs, directory, group, applied_index));
+  if (log->outline_.files().empty()) log.reset();
+  return log;
+}
+
 RaftLog::RaftLog(Environment& environment, std::string directory, GroupId group,
                  const RaftLogOptions& options)
     : environment_(environment),
@@ -46,7 +59,7 @@ RaftLog::~RaftLog() {
 
 Status RaftLog::Close() {
   RETURN_IF_ERROR(SyncFile());
-  if (writer_->names_node_log()) RETURN_IF_ERROR(writer_->NameNodeLog(0));
+  RETURN_IF_ERROR(writer_->WriteEndMark(0));
   // The mark lets the next Open report damage to the last write instead of taking it for a torn
   // write.
   return writer_->Mark(RaftRecordType::kSyncedMark);
@@ -59,7 +72,8 @@ Status RaftLog::Recover() {
   // FAILPOINT: raft_recover_directory_sync
   RETURN_IF_ERROR(
       SyncStep("raft_recover_directory_sync", [&] { return fs.SyncDirectory(directory_); }));
-  RETURN_IF_ERROR(RestoreFromNodeLog(fs, directory_));
+  ASSIGN_OR_RETURN(const NodeLogUse use, RestoreFromNodeLog(fs, directory_));
+  node_log_damage_ = use.harmless_damage;
   ASSIGN_OR_RETURN(ReplayedLog log, ReplayRaftLog(fs, directory_, group_, options_.applied_index));
   RETURN_IF_ERROR(spares_.Load());
   if (log.outline.files().empty()) {
@@ -171,6 +185,22 @@ Status RaftLog::SyncFile() {
   return OkStatus();
 }
 
+Status RaftLog::MarkDurable() {
+  // A torn write could spoil the name of a node log, which is therefore left alone while it counts.
+  if (writer_->names_node_log() && (writer_->has_shared_bytes() || !node_log_->is_paused()))
+    return OkStatus();
+  Status marked = writer_->WriteEndMark(0);
+  intact_ = intact_ && marked.ok();
+  return marked;
+}
+
+Status RaftLog::Settle() {
+  RETURN_IF_ERROR(SyncFile());
+  Status settled = writer_->Settle();
+  intact_ = settled.ok();
+  return settled;
+}
+
 void RaftLog::UseNodeLog(NodeLog& node_log, std::function<void()> wake) {
   node_log_.emplace(node_log, std::move(wake));
 }
@@ -190,7 +220,7 @@ Status RaftLog::BeginSync() {
     RETURN_IF_ERROR(writer_->Share(*node_log_));
     has_begun_sync_ = true;
   } else {
-    RETURN_IF_ERROR(writer_->NameNodeLog(node_log_->log_id()));
+    RETURN_IF_ERROR(writer_->WriteEndMark(node_log_->log_id()));
   }
   intact_ = true;
   return OkStatus();
@@ -302,7 +332,7 @@ Result<Payload> RaftLog::ReadPayload(std::uint64_t index) {
     ASSIGN_OR_RETURN(reader_, LogFileReader::Open(environment_.file_system(),
                                                   RaftFilePath(directory_, file.number)));
   }
-  const bool newest = file.number == writer_->tail().header.number;
+  const bool newest = writer_ != nullptr && file.number == writer_->tail().header.number;
   reader_->LimitTo(newest ? writer_->tail().synced : file.end);
   ASSIGN_OR_RETURN(const std::optional<RaftRecord> record, reader_->RecordAt(slot.offset));
   if (record && record->index == index && record->term == slot.term) {

@@ -12,6 +12,7 @@
 //   5. The base depends only on durable records, so reopening never changes it (DropThrough).
 //   6. A file durably names its successor before that has records, so a missing newest file is
 //      noticed (Rotate, Recover).
+//   7. A log at rest states how far it is durable, and needs no node log (Settle).
 #pragma once
 
 #include <cstddef>
@@ -52,6 +53,11 @@ class RaftLog {
   static Result<std::unique_ptr<RaftLog>> Open(Environment& environment,
                                                const std::string& directory, GroupId group,
                                                const RaftLogOptions& options = {});
+  // Opens a damaged log only for reading. It has the entries up to the first damage, from a file
+  // that starts at or before `applied_index`. Returns nullptr if there is no such file.
+  static Result<std::unique_ptr<RaftLog>> Salvage(Environment& environment,
+                                                  const std::string& directory, GroupId group,
+                                                  std::uint64_t applied_index);
   ~RaftLog();
 
   LogPosition base() const;          // the position before the first entry
@@ -91,8 +97,19 @@ class RaftLog {
   bool is_durable_in_node_log() const { return NodeLogStateIs(NodeLog::Writer::State::kDurable); }
   // Returns whether the node log waits for a call of SyncFile.
   bool is_file_overdue() const { return node_log_ && node_log_->is_overdue(); }
-  // Makes the durable entries independent of the node log.
+  // Syncs the entries that are durable only in the node log, so that it can drop them.
   Status SyncFile();
+
+  // Records how far the log is durable, so that later damage is not taken for a torn write. It
+  // costs at most one small write, which becomes durable with the next sync. The owner calls it
+  // several times per second, but not between BeginSync and Sync.
+  Status MarkDurable();
+  // Works like MarkDurable, but syncs, and makes the log independent of the node log. The owner
+  // calls it when it expects no further entry for a while.
+  Status Settle();
+  bool is_settled() const { return writer_->is_settled(); }
+  // Returns the damage in an earlier node log that has cost this log no entry, if Open found any.
+  const Status& node_log_damage() const { return node_log_damage_; }
 
   // Returns an entry, whether it is synced or not. REQUIRES: base().index < index <= last_index().
   Result<LogEntry> Read(std::uint64_t index);
@@ -147,11 +164,12 @@ class RaftLog {
   const GroupId group_;
   const RaftLogOptions options_;
   SpareFiles spares_;
-  LogOutline outline_;  // of the records that have been passed to a writer
-  std::unique_ptr<LogFileWriter> writer_;
-  std::optional<LogFileReader> reader_;  // the file that Read used last
-  bool intact_ = false;                  // The log is open, and no write has failed.
+  LogOutline outline_;                     // of the records that have been passed to a writer
+  std::unique_ptr<LogFileWriter> writer_;  // is null after Salvage
+  std::optional<LogFileReader> reader_;    // the file that Read used last
+  bool intact_ = false;                    // The log is open, and no write has failed.
   std::optional<NodeLog::Writer> node_log_;
+  Status node_log_damage_;
   bool has_begun_sync_ = false;  // The file and the node log have the buffered entries.
 
   std::vector<Unsynced> unsynced_;    // consecutive entries, which hide those of outline_

@@ -211,7 +211,11 @@ class Round {
   Status Operate() {
     const std::uint64_t dice = random_.Uniform(20);
     if (dice < 13) Append();
-    if (dice < 10) return Sync();
+    if (dice < 10) {
+      RETURN_IF_ERROR(Sync());
+      if (dice == 0) return store_.log->Settle();
+      return dice < 4 ? store_.log->MarkDurable() : OkStatus();
+    }
     if (dice < 13) return store_.log->Reserve(2, random_.Uniform(3000));
     if (dice < 16) return Drop();
     if (dice < 18) return StoreVote();

@@ -176,6 +176,56 @@ TEST_F(RaftLogTest, ALaterWriteOrFileProvesThatADamagedRecordWasSynced) {
   ExpectRefusal("000001.raft at offset 2176: the record after entry 2 is damaged");
 }
 
+TEST_F(RaftLogTest, ADamagedLastWriteIsReportedOnceItIsMarked) {
+  ASSERT_TRUE(disk_.SyncDirectory("/").ok());
+  for (const bool cuts_power : {false, true}) {
+    Write(1, 2);
+    ASSERT_TRUE((cuts_power ? log_->Settle() : log_->MarkDurable()).ok());
+    Crash();
+    if (cuts_power) disk_.CutPower({}, 1);
+    const std::string good = disk_.Contents(Path(1));
+    // The damage is a bit, or a run of zeros that takes the following bytes along.
+    for (std::size_t offset = good.rfind(*Make(2, 1).payload); offset < 2176; offset += 57) {
+      Flip(Path(1), offset);
+      ExpectRefusal("000001.raft at offset 1152: the record after entry 1 is damaged");
+      disk_.SetContents(Path(1), std::string(good).replace(offset, 512, 512, '\0'));
+      ExpectRefusal("000001.raft at offset 1152: the record after entry 1 is damaged");
+      disk_.SetContents(Path(1), good);
+    }
+    disk_.SetContents(Path(1), good.substr(0, 128) + std::string(kFileBytes - 128, '\0'));
+    ASSERT_EQ(Reopen(), "ok");
+  }
+}
+
+TEST_F(RaftLogTest, ALogAtRestIsMarkedAndSettledOnce) {
+  Write(1, 1);
+  ASSERT_TRUE(log_->Settle().ok());
+  faults_.StartRecording();
+  ASSERT_TRUE(log_->MarkDurable().ok() && log_->Settle().ok());
+  EXPECT_TRUE(faults_.StopRecording().empty());
+}
+
+TEST_F(RaftLogTest, ASalvageHasTheEntriesBeforeTheDamage) {
+  Write(1, 8);
+  log_.reset();
+  const auto salvaged = [this](std::uint64_t applied) {
+    const auto log = *RaftLog::Salvage(world_, "/node/raft", {7, 1}, applied);
+    if (log == nullptr) return std::uint64_t{0};
+    for (std::uint64_t index = applied + 1; index <= log->last_index(); ++index)
+      EXPECT_EQ(*log->Read(index)->payload, *Make(index, 1).payload);
+    return log->last_index();
+  };
+  disk_.SetContents(Path(3), disk_.Contents(Path(3)).substr(0, 1500));
+  EXPECT_EQ(salvaged(0), 7u);
+  ASSERT_TRUE(disk_.RemoveFile(Path(3)).ok());
+  EXPECT_EQ(salvaged(0), 6u);
+  Flip(Path(1), 1500);
+  EXPECT_EQ(salvaged(0), 1u);
+  EXPECT_EQ(salvaged(3), 6u) << "the database has the damaged entry";
+  Flip(Path(1), 70);
+  EXPECT_EQ(salvaged(0), 0u);
+}
+
 TEST_F(RaftLogTest, AMissingOrShortenedFileIsReported) {
   Write(1, 9);
   log_.reset();

@@ -3,6 +3,7 @@
 //   raft/DAMAGED    says why the previous process could not go on
 //   old-<node ID>/  holds the database and the log that a rejoin has moved aside
 //   old-engine-*/   holds a database that the node does not use, but that may have other keys
+//   old-raft-*/     holds a damaged Raft log, of which a recovery has applied the readable entries
 #pragma once
 
 #include <cstdint>
@@ -28,6 +29,7 @@ Result<std::optional<std::string>> ReadDamageNote(FileSystem& fs, const std::str
 Status RemoveDamageNote(FileSystem& fs, const std::string& directory);
 
 inline std::string OldCopyName(NodeId node) { return "old-" + IdText(node); }
+inline std::string OldLogName(std::uint64_t random) { return "old-raft-" + IdText(random); }
 // Returns the total size of the files in all old copies, in bytes.
 Result<std::uint64_t> SizeOfOldCopies(FileSystem& fs, const std::string& directory);
 // REQUIRES: no rejoin is unfinished, because it would still need its copy.

@@ -55,7 +55,7 @@ Result<AppliedState> ClusterNode::OpenMember(NodeIdentity identity) {
   shard.service.logger.Info(fmt::format("this is node {}, with the peer address {}",
                                         IdText(identity.node), options_.addresses.peer));
   RETURN_IF_ERROR(RecheckDamage(shard, identity));
-  RETURN_IF_ERROR(DecideToAwaitPeers(context(), applied, options_.peers, identity));
+  RETURN_IF_ERROR(DecideToAwaitPeers(context(), applied, options_, identity));
   loop_ = std::make_unique<RootLoop>(context(), node_status(), links_, identity, options_.security,
                                      options_.peers);
   RETURN_IF_ERROR(loop_->Open(LendListeners(options_), applied));

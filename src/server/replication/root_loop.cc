@@ -22,6 +22,7 @@ RootLoop::Parts::Parts(RootLoop& loop, std::unique_ptr<RaftLoop> raft_loop)
       join(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, raft->changes(),
            loop.seeds_),
       forming(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, loop.seeds_),
+      second_cluster(loop.context_, loop.identity_, *loop.transport_, group),
       caches(loop.context_, *loop.transport_, *loop.peers_) {}
 
 RootLoop::RootLoop(const NodeContext& context, NodeStatus& status, SharedLinks& shared_links,
@@ -76,7 +77,7 @@ Status RootLoop::OpenGroup(const AppliedState& applied) {
                                               *peers_, Self(), security_},
                                              applied));
   parts_ = std::make_unique<Parts>(*this, std::move(raft));
-  return OkStatus();
+  return parts_->second_cluster.Open(applied);
 }
 
 Status RootLoop::JoinCluster(ClusterId cluster) {
@@ -274,6 +275,7 @@ void RootLoop::DoPeriodicWork() {
   }
   parts_->join.Advance();
   parts_->forming.Advance();
+  parts_->second_cluster.Advance();
   if (WantsToRejoin()) AskToRejoin();
   parts_->relay.Sweep();
   parts_->caches.SendReports();

@@ -18,6 +18,7 @@
 #include "replication/membership/auto_rejoin.h"
 #include "replication/membership/forming_watch.h"
 #include "replication/membership/join_requests.h"
+#include "replication/membership/second_cluster_watch.h"
 #include "replication/node_context.h"
 #include "replication/raft/raft_loop.h"
 #include "replication/shards/shared_links.h"
@@ -71,6 +72,7 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
     MessageRelay relay;
     JoinRequests join;
     FormingWatch forming;
+    SecondClusterWatch second_cluster;
     CacheExchange caches;
   };
 

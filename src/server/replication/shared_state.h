@@ -194,6 +194,7 @@ struct SharedState {
   // The owner of the group writes these fields, through GroupNode.
   Published<GroupShares> shares;
   std::atomic<SleepPermit> sleep_permit{SleepPermit::kDenied};
+  std::atomic<bool> needs_second_voter{false};  // see Replica::RequireSecondVoter
   std::atomic<bool> handing_over{false};
   std::atomic<bool> stopping{false};
 };

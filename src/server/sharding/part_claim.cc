@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
@@ -14,6 +15,8 @@
 
 namespace beachdb::sharding {
 namespace {
+
+constexpr std::string_view kRestoredAloneName = "restored.alone";
 
 std::string RestoredFolderOf(const ShardingContext& context) {
   return JoinPath(context.service.shard().directory, kRestoredFolder);
@@ -48,6 +51,8 @@ Result<PartClaim> ClaimRestoredPart(const ShardingContext& context,
   const cluster::NodeId self = directories.file().node;
   const auto owned = std::ranges::find(settings->parts, self, &cluster::RestoredPart::owner);
   if (owned != settings->parts.end()) {
+    RETURN_IF_ERROR(
+        cluster::CreateMarker(fs, context.service.shard().directory, kRestoredAloneName));
     RETURN_IF_ERROR(ListRestoredReplicas(fs, folder, *owned, directories));
     // The folder is also the evidence that these replicas have never run.
     RETURN_IF_ERROR(cluster::RemoveMarker(fs, context.service.shard().directory, kRestoredFolder));
@@ -64,6 +69,25 @@ Result<PartClaim> ClaimRestoredPart(const ShardingContext& context,
   part->owner = self;
   context.root.ChangeSettings(*settings, wanted);
   return PartClaim::kAwaited;
+}
+
+Result<bool> AwaitsSecondVoters(const ShardingContext& context) {
+  const service::Shard& root = context.service.shard();
+  ASSIGN_OR_RETURN(const bool has_marker,
+                   root.db.fs().Exists(JoinPath(root.directory, kRestoredAloneName)));
+  if (!has_marker) return false;
+  const service::Settings& options = context.service.settings;
+  const bool is_single = options.cluster_peers.empty() ||
+                         (options.cluster == service::kClusterAuto && options.cluster_size == 1);
+  const std::optional<cluster::ShardingSettings> settings = context.root.members().sharding;
+  if (!is_single || !settings || settings->parts.size() > 1) return true;
+  RETURN_IF_ERROR(NoteSecondVoters(context));
+  return false;
+}
+
+Status NoteSecondVoters(const ShardingContext& context) {
+  const service::Shard& root = context.service.shard();
+  return cluster::RemoveMarker(root.db.fs(), root.directory, kRestoredAloneName);
 }
 
 std::string LostPartProblem(const ShardingContext& context) {

@@ -25,6 +25,15 @@ enum class PartClaim : std::uint8_t {
 Result<PartClaim> ClaimRestoredPart(const ShardingContext& context,
                                     ReplicaDirectories& directories);
 
+// The marker restored.alone says that the node has started restored shards, and that some of them
+// may have no second voter yet. Until they have, the loss of this node would lose their writes.
+//
+// Returns whether the marker exists and other nodes are expected, so that those shards must refuse
+// writes. It removes the marker if no other node is expected.
+Result<bool> AwaitsSecondVoters(const ShardingContext& context);
+// Removes the marker.
+Status NoteSecondVoters(const ShardingContext& context);
+
 // Returns the sentences that explain kLost to an operator.
 std::string LostPartProblem(const ShardingContext& context);
 

@@ -117,6 +117,7 @@ std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
     ExpirePreparations();
     RemoveClosed();
     RemoveEarlierNodeLogs();
+    CheckSecondVoters();
     if (context_.Now() >= measure_at_) Measure();
   }
   for (const std::string& path : directories_.TakeSetAside()) {
@@ -163,10 +164,29 @@ Status ReplicaKeeper::Recover() {
 void ReplicaKeeper::StartRestored() {
   if (claim_ != PartClaim::kAwaited) return;
   Attempt("start its restored shards", [this]() -> Status {
-    ASSIGN_OR_RETURN(claim_, ClaimRestoredPart(context_, directories_));
+    // Even a claim that fails may have listed some replicas.
+    const Result<PartClaim> claim = ClaimRestoredPart(context_, directories_);
+    ASSIGN_OR_RETURN(awaits_second_voters_, AwaitsSecondVoters(context_));
+    ASSIGN_OR_RETURN(claim_, claim);
     return OkStatus();
   });
   if (claim_ == PartClaim::kLost) context_.service.logger.Warning(LostPartProblem(context_));
+}
+
+void ReplicaKeeper::CheckSecondVoters() {
+  const auto may_be_alone = [this](const auto& listed) {
+    if (listed.second.state != ShardsFile::State::kHeld) return false;
+    const OpenReplica* const open = state_.Find(listed.first);
+    return open == nullptr ||
+           std::ranges::count_if(open->Report().members, &cluster::ShardMember::voter) == 1;
+  };
+  if (awaits_second_voters_ && claim_ != PartClaim::kAwaited &&
+      std::ranges::none_of(directories_.file().shards, may_be_alone)) {
+    awaits_second_voters_ = !Attempt("note that its restored shards have further voters",
+                                     [this] { return NoteSecondVoters(context_); });
+  }
+  for (const auto& [shard, open] : state_.open)
+    open->replica().RequireSecondVoter(awaits_second_voters_);
 }
 
 void ReplicaKeeper::OpenHeld() {
@@ -198,6 +218,7 @@ Status ReplicaKeeper::Open(ShardNumber shard) {
 
 Status ReplicaKeeper::StartReplica(std::unique_ptr<cluster::Replica> replica) {
   const ShardNumber shard = replica->shard()->number;
+  replica->RequireSecondVoter(awaits_second_voters_);
   auto open = std::make_shared<OpenReplica>(std::move(replica));
   open->Measure(context_.Now());
   RETURN_IF_ERROR(open->Start(context_, [this] {

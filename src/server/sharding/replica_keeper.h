@@ -96,6 +96,8 @@ class ReplicaKeeper {
 
   Status Recover();
   void StartRestored();
+  // Ends the wait for second voters once every replica of this node has one (see part_claim.h).
+  void CheckSecondVoters();
   void OpenHeld();
   Status Open(cluster::ShardNumber shard);
   Status StartReplica(std::unique_ptr<cluster::Replica> replica);
@@ -150,6 +152,7 @@ class ReplicaKeeper {
   std::uint64_t measure_at_ = 0;
   bool has_released_root_ = false;
   bool has_removed_node_logs_ = false;
+  bool awaits_second_voters_ = true;  // until StartRestored has looked for the marker
 
   LoopThread<Requests> thread_;
 };

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "archive/restore/expiry_clock.h"
 #include "base/json_object.h"
 #include "base/try.h"
 #include "format/member_files.h"
@@ -17,6 +18,7 @@
 #include "raft_store/offline_shards.h"
 #include "text/encodings.h"
 #include "tools/beach/database.h"
+#include "tools/beach/indexes.h"
 
 namespace beachdb::tools {
 namespace {
@@ -40,6 +42,12 @@ std::vector<std::string> OfflineProblems(const MemberReport& report) {
     problems.push_back("the database is unreadable: " + report.database.error().message());
   if (!report.log.ok())
     problems.push_back("the log is unreadable: " + report.log.error().message());
+  if (report.log_salvaged) {
+    problems.push_back(
+        fmt::format("a recovery keeps the entries up to index {}, and loses any "
+                    "later ones",
+                    report.last.index));
+  }
   // An interrupted operation may have removed the log on purpose.
   if (report.log_lost && report.node.unfinished == cluster::Unfinished::kNone) {
     const cluster::ShardNumber shard = report.applied.shard_number();
@@ -259,7 +267,13 @@ Outcome RecoverCluster(const Common& common, const ClusterArguments& arguments, 
 
 Outcome LeaveCluster(const Common& common, const ClusterArguments& arguments, Console& console) {
   RETURN_IF_ERROR(AllowOfflineChange(common, arguments.directory));
-  RETURN_IF_ERROR(cluster::Leave(arguments.directory, OfflineOptions()));
+  const auto remove_lead = [](Db& db, std::int64_t lead_ms) -> Status {
+    ASSIGN_OR_RETURN(const std::vector<std::string> warnings,
+                     archive::RemoveClockLead(db, lead_ms, RestartIndexes));
+    for (const std::string& warning : warnings) Say("beach", "note: " + warning);
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(cluster::Leave(arguments.directory, OfflineOptions(), remove_lead));
   PrintOffline(common, JsonObject().Bytes("directory", arguments.directory),
                {arguments.directory +
                 " is now a standalone database. Start beachd without its cluster options."},

@@ -87,19 +87,21 @@ class RaftDumper {
              .Number("first", header.first ? 1 : 0)
              .Number("base_index", header.base.index)
              .Number("base_term", header.base.term)
-             .Number("commit", header.commit));
+             .Number("commit", header.commit)
+             .Text("salt", cluster::IdText(header.salt)));
     std::uint32_t checksum = header.checksum;
     for (std::uint64_t end = cluster::kRaftFileHeaderSize;;) {
       ASSIGN_OR_RETURN(const std::optional<std::uint64_t> offset, reader.FindRecord(end));
       if (!offset) return OkStatus();
       ASSIGN_OR_RETURN(const auto record, reader.RecordAt(*offset));
       if (!record) return Error(Code::kBusy, path + " changed while it was read; stop the node");
-      if (record->type == cluster::RaftRecordType::kNodeLogMark) {
+      if (record->type == cluster::RaftRecordType::kEndMark) {
         node_log_ = record->index;
         out_(DumpLine("mark")
                  .Number("offset", *offset)
                  .Text("type", "node_log")
-                 .Text("id", node_log_ != 0 ? cluster::IdText(node_log_) : "none"));
+                 .Text("id", node_log_ != 0 ? cluster::IdText(node_log_) : "none")
+                 .Number("synced", record->commit));
         return OkStatus();
       }
       if (*offset > end)
@@ -144,6 +146,16 @@ class RaftDumper {
   Status DumpWrite(std::string_view payload) {
     const auto write = cluster::Decode<cluster::SharedWrite>(payload);
     if (!write) return Error(Code::kCorruption, "the entry of the node log is malformed");
+    if (write->shard == cluster::kFileEndsShard) {
+      const auto ends = cluster::Decode<std::vector<cluster::FileEnd>>(write->bytes);
+      if (!ends) return Error(Code::kCorruption, "the node log's list of files is malformed");
+      for (const cluster::FileEnd& end : *ends) {
+        out_(DumpLine::PartOf("file_end")
+                 .Text("salt", cluster::IdText(end.file_salt))
+                 .Number("offset", end.offset));
+      }
+      return OkStatus();
+    }
     out_(DumpLine::PartOf("write")
              .Number("shard", write->shard)
              .Number("offset", write->offset)

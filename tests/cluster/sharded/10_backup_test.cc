@@ -199,6 +199,31 @@ TEST(ShardedRestoreTest, ThreeNodesAreRestoredAsOneOrFour) {
   });
 }
 
+TEST(ShardedRestoreTest, AShardTakesNoWriteBeforeASecondNodeHasIt) {
+  SimBucket bucket;
+  MakeTwoBackups(bucket);
+  for (const std::uint32_t parts : {1u, 2u}) {
+    RestoredCluster sim(bucket);
+    sim.Run([&] {
+      for (std::uint32_t part = 1; part <= parts; ++part) sim.AddPart(part, parts);
+      if (parts == 1) sim.AddNode();
+      for (int start = 0; start < 2; ++start) {
+        if (start > 0) sim.CutPower(0);
+        sim.Start(0);
+        sim.WaitUntil(
+            "shard 4 serves reads", [&] { return sim.Ask(0, "EXISTS " + KeyIn(4, "new")) == "0"; },
+            60 * kSecond);
+        EXPECT_THAT(sim.Ask(0, "SET " + KeyIn(4, "new") + " 1"), HasSubstr("a second node"));
+      }
+      sim.Start(1);
+      sim.AwaitReplicas(0, 2);
+      EXPECT_EQ(sim.WritesOn(0), 21u);
+      sim.WaitUntil("the marker is gone",
+                    [&] { return !sim.machine(0).disk().Has("/db/restored.alone"); });
+    });
+  }
+}
+
 TEST(ShardedRestoreTest, AnInterruptedPartKeepsTheTablesOfItsShards) {
   SimBucket bucket;
   MakeTwoBackups(bucket);

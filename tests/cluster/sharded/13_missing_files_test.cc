@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "raft_store/node_log_recovery.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
 #include "tests/cluster/simulated/missing_files.h"
@@ -46,6 +47,20 @@ SHARDED_TEST(MissingReplicasTest, ANodeWithoutItsListCreatesNoGenerationAgain) {
   machine(1).Boot();
   absent.Return();
   Start(1);
+  AwaitSettled();
+  ExpectSampleEverywhere(*this);
+}
+
+SHARDED_TEST(MissingReplicasTest, ReplicasAtRestNeedNoNodeLog) {
+  FormFixed();
+  WriteSample(*this, 0);
+  Pass(5000);
+  for (int i = 0; i < 3; ++i) CutPower(i);
+  for (int i = 0; i < 3; ++i) {
+    machine(i).Boot();
+    ASSERT_TRUE(cluster::RemoveOtherNodeLogs(machine(i).disk(), "/db/shards", 0).ok());
+    Start(i);
+  }
   AwaitSettled();
   ExpectSampleEverywhere(*this);
 }

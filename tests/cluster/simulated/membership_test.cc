@@ -53,6 +53,54 @@ CLUSTER_TEST(MembershipTest, AnEmptyFirstNodeServesNobodyUntilAPeerHasJoined) {
   EXPECT_EQ(Ask(0, "SET a 2 NX"), "OK");
 }
 
+// Wipes node 0, which then has the options of a first node that was never given any peers.
+void WipeFirstNodeWithoutPeers(SimCluster& sim) {
+  sim.Form(3);
+  EXPECT_EQ(sim.Ask(0, "SET a 1"), "OK");
+  sim.Wipe(0);
+  sim.node(0).settings.cluster = service::kClusterInit;
+  sim.node(0).settings.cluster_peers.clear();
+  sim.node(0).may_fail = true;
+}
+
+// Starts node 0 again and again, as a supervisor does, and then follows the advice of its error.
+void ExpectRefusalsUntilItJoins(SimCluster& sim, bool has_directory) {
+  for (int start = 0; start < 4; ++start) {
+    sim.Start(0);
+    ASSERT_TRUE(sim.node(0).error.has_value());
+    EXPECT_THAT(sim.node(0).error->message(), HasSubstr("must not serve a second cluster"));
+  }
+  if (has_directory) sim.Wipe(0);
+  sim.node(0).settings.cluster = service::kClusterJoin;
+  sim.node(0).settings.cluster_peers = SimCluster::PeerAddress(1);
+  sim.Start(0);
+  sim.WaitUntil("the node is a voter", [&] { return sim.StatusOf(0).role == Role::kFollower; });
+  EXPECT_EQ(sim.Ask(0, "GET a"), "\"1\"");
+}
+
+CLUSTER_TEST(MembershipTest, AWipedFirstNodeWithoutPeersDoesNotStartWhileItsClusterDialsIt) {
+  WipeFirstNodeWithoutPeers(*this);
+  ExpectRefusalsUntilItJoins(*this, false);
+}
+
+CLUSTER_TEST(MembershipTest, AWipedFirstNodeWithoutPeersStopsWhenItsClusterReturns) {
+  WipeFirstNodeWithoutPeers(*this);
+  for (const int i : {1, 2}) Crash(i);
+  // The fixture follows the history of only one cluster.
+  ForgetHistory();
+  Start(0);
+  EXPECT_EQ(Ask(0, "SET a 2"), "OK");
+  CutPower(0);
+  Start(0);
+  EXPECT_EQ(Ask(0, "GET a"), "\"2\"");
+  ForgetHistory();
+  Start(1);
+  WaitUntil("the node has ended", [&] { return node(0).error.has_value(); });
+  ForgetHistory();
+  Start(2);
+  ExpectRefusalsUntilItJoins(*this, true);
+}
+
 CLUSTER_TEST(MembershipTest, AWaitingNodeServesNoReadsUntilItIsAdded) {
   Form(2);
   EXPECT_EQ(Ask(0, "SET a 1"), "OK");

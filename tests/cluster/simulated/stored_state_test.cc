@@ -6,6 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "archive/restore/expiry_clock.h"
+#include "raft_store/offline.h"
+#include "raft_store/raft_files.h"
 #include "reports/cluster_diagnosis.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
@@ -43,6 +46,54 @@ void ExpectRefusalWithoutRaftFiles(int victim, const std::string& part) {
 TEST(StoredStateTest, ANodeThatHasLostItsLogOrItsVoteRefusesToStart) {
   for (const int victim : {0, 2}) {
     for (const char* part : {".raft", "VOTE", ""}) ExpectRefusalWithoutRaftFiles(victim, part);
+  }
+}
+
+CLUSTER_TEST(StoredStateTest, ADamagedLastEntryIsReportedAndRecoverKeepsTheOthers) {
+  Form(1);
+  EXPECT_EQ(Ask(0, "SET a earlier"), "OK");
+  EXPECT_EQ(Ask(0, "SET b the-last-write"), "OK");
+  Pass(300);
+  Crash(0);
+  SimDisk& disk = machine(0).disk();
+  const std::string path =
+      cluster::RaftFilePath("/db/raft", cluster::ListRaftFiles(disk, "/db/raft")->back());
+  std::string bytes = disk.Contents(path);
+  disk.SetContents(path, bytes.replace(bytes.find("the-last-write"), 512, 512, '\0'));
+  node(0).may_fail = true;
+  Start(0);
+  ASSERT_TRUE(node(0).error.has_value());
+  EXPECT_THAT(node(0).error->message(), HasSubstr(path));
+  EXPECT_THAT(node(0).error->message(), HasSubstr("`beach cluster recover /db`"));
+  Crash(0);
+  machine(0).Boot();
+  ASSERT_TRUE(cluster::Recover("/db", service::EngineOptions(settings, machine(0), {})).ok());
+  ForgetHistory();
+  Start(0);
+  EXPECT_EQ(Ask(0, "MGET a b"), "[\"earlier\" nil]");
+}
+
+TEST(StoredStateTest, LeaveAndRecoverKeepTheTtlsAfterACorrectionOfTheClock) {
+  const auto remove_lead = [](Db& db, std::int64_t lead_ms) -> Status {
+    const auto removed = archive::RemoveClockLead(db, lead_ms, nullptr);
+    return removed.ok() ? OkStatus() : removed.error();
+  };
+  for (const bool leaves : {true, false}) {
+    SimCluster sim(1);
+    sim.Run([&] {
+      sim.Form(1);
+      EXPECT_EQ(sim.Ask(0, "SET session v EX 1800"), "OK");
+      sim.machine(0).SetClockError(3'600'000);
+      sim.Pass(3000);
+      sim.Stop(0);
+      const Options engine = service::EngineOptions(sim.settings, sim.machine(0), {});
+      ASSERT_TRUE(leaves ? cluster::Leave("/db", engine, remove_lead).ok()
+                         : cluster::Recover("/db", engine).ok());
+      if (leaves) sim.node(0).settings.cluster = service::kClusterOff;
+      sim.ForgetHistory();
+      sim.Start(0);
+      EXPECT_THAT(sim.Ask(0, "TTL session"), testing::MatchesRegex("179[0-9]")) << leaves;
+    });
   }
 }
 

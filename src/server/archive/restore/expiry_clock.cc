@@ -29,17 +29,6 @@ Status ShiftRestoredTimes(Db& db, std::int64_t shift_ms, const RestartIndexes& r
   return types::ShiftExpiryTimes(db, shift_ms);
 }
 
-Result<std::vector<std::string>> RemoveClockLead(Db& db, std::int64_t lead_ms,
-                                                 const RestartIndexes& restart_indexes) {
-  if (lead_ms != 0) RETURN_IF_ERROR(ShiftRestoredTimes(db, -lead_ms, restart_indexes));
-  RETURN_IF_ERROR(db.Delete(kClockLeadKey));
-  if (lead_ms < 1000) return std::vector<std::string>();
-  return std::vector{fmt::format(
-      "the expiry times were moved {} s back, because the server's system clock had been set back: "
-      "if that clock was wrong, keys expire too early, so restore a state from before the change",
-      lead_ms / 1000)};
-}
-
 // The copy of a single shard is not converted, because no server accepts it.
 Result<std::int64_t> LeadOfCopy(const std::string& directory, const Options& options) {
   ASSIGN_OR_RETURN(const Db db, Db::OpenReadOnly(directory, options));
@@ -50,6 +39,17 @@ Result<std::int64_t> LeadOfCopy(const std::string& directory, const Options& opt
 }
 
 }  // namespace
+
+Result<std::vector<std::string>> RemoveClockLead(Db& db, std::int64_t lead_ms,
+                                                 const RestartIndexes& restart_indexes) {
+  if (lead_ms != 0) RETURN_IF_ERROR(ShiftRestoredTimes(db, -lead_ms, restart_indexes));
+  RETURN_IF_ERROR(db.Delete(kClockLeadKey));
+  if (lead_ms < 1000) return std::vector<std::string>();
+  return std::vector{fmt::format(
+      "the expiry times were moved {} s back, because the server's system clock had been set back: "
+      "if that clock was wrong, keys expire too early, so restore a state from before the change",
+      lead_ms / 1000)};
+}
 
 Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogSurvey& log,
                                                   std::uint64_t position,

@@ -2,7 +2,7 @@
 // on. The original judged them by its expiry clock (see server_base/clock_records.h). If the two
 // clocks agreed, as they usually do, the conversion costs one lookup.
 //
-// Both functions return the warnings for the operator.
+// All functions return the warnings for the operator.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,11 @@ namespace beachdb::archive {
 // caller supplies it, because this layer lies beside that of search. Without it, a database with
 // indexes cannot be converted.
 using RestartIndexes = std::function<Status(Db&)>;
+
+// Converts a database whose expiry clock was `lead_ms` ahead. The requirements are those of
+// types::ShiftExpiryTimes.
+Result<std::vector<std::string>> RemoveClockLead(Db& db, std::int64_t lead_ms,
+                                                 const RestartIndexes& restart_indexes);
 
 // Converts a database that has the state at `position` of a log. The requirements are those of
 // types::ShiftExpiryTimes.

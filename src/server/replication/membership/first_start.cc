@@ -11,12 +11,24 @@
 #include "raft_store/missing_files.h"
 #include "raft_store/offline.h"
 #include "replication/membership/auto_rejoin.h"
+#include "replication/membership/lobby.h"
+#include "replication/membership/second_cluster_watch.h"
 
 namespace beachdb::cluster {
 namespace {
 
 // Notes whether any peer is a member of a cluster.
 struct Probe final : PeerHandler {
+  // Returns the transport of a node that has no cluster, and a temporary ID.
+  Result<std::unique_ptr<Transport>> Start(service::Service& service, net::Network& network,
+                                           const NodeOptions& options,
+                                           std::vector<std::unique_ptr<net::Listener>> listeners) {
+    Environment& environment = service.environment;
+    const PeerIdentity self{{}, environment.Seed() | 1, environment.Seed(), options.addresses.peer};
+    return Transport::Start(network, std::move(listeners), self, options.security,
+                            environment.Seed(), service.logger, *this);
+  }
+
   void OnLinkUp(const PeerIdentity& peer) override {
     if (peer.group.cluster != 0) member = peer.address;
   }
@@ -36,12 +48,8 @@ Result<std::string> FindMember(service::Service& service, net::Network& network,
   }
   if (targets.empty()) return std::string();
 
-  Environment& environment = service.environment;
-  const PeerIdentity self{{}, environment.Seed() | 1, environment.Seed(), options.addresses.peer};
   Probe probe;
-  ASSIGN_OR_RETURN(const auto transport,
-                   Transport::Start(network, {}, self, options.security, environment.Seed(),
-                                    service.logger, probe));
+  ASSIGN_OR_RETURN(const auto transport, probe.Start(service, network, options, {}));
   transport->SetTargets(targets);
   const auto all_have_answered = [&] {
     return std::all_of(targets.begin(), targets.end(),
@@ -53,6 +61,46 @@ Result<std::string> FindMember(service::Service& service, net::Network& network,
   return probe.member;
 }
 
+bool HasOtherPeers(const NodeOptions& options) {
+  return std::ranges::any_of(
+      options.peers, [&](const std::string& peer) { return peer != options.addresses.peer; });
+}
+
+// Returns an error if a member of a cluster dials this node. `directory` is that of
+// SecondClusterError.
+Status ListenForFormerMembers(service::Service& service, net::Network& network,
+                              const NodeOptions& options, const std::string& directory) {
+  // A member dials a silent peer at least twice per second.
+  constexpr std::uint64_t kListenNanos = kSecond;
+  Probe probe;
+  ASSIGN_OR_RETURN(const auto transport,
+                   probe.Start(service, network, options, LendListeners(options)));
+  // A member that has reached an unknown node would wait longer before it dials again.
+  transport->RefuseAll("the node is starting a new cluster, and admits peers in a second");
+  const std::uint64_t deadline = service.clock.MonotonicNanos() + kListenNanos;
+  while (service.clock.MonotonicNanos() < deadline) {
+    transport->Poll(10 * kMillisecond);
+    if (const std::optional<PeerIdentity> caller = transport->ForeignCaller())
+      return SecondClusterError(*caller, directory);
+  }
+  return OkStatus();
+}
+
+Status CheckMayStartCluster(service::Shard& shard, net::Network& network,
+                            const NodeOptions& options) {
+  const bool has_peers = HasOtherPeers(options);
+  if (has_peers && !options.may_start_empty) return OkStatus();
+  ASSIGN_OR_RETURN(const bool has_keys, HoldsKeys(shard.directory, options.engine));
+  if (!has_keys && !has_peers)
+    RETURN_IF_ERROR(ListenForFormerMembers(shard.service, network, options, ""));
+  if (!options.may_start_empty) return OkStatus();
+  if (has_keys) return options.may_start_with_keys();
+  return options.may_start_empty().WithContext(
+      "cannot start a new cluster (if other nodes still have the data, use --cluster join): ");
+}
+
+}  // namespace
+
 Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& applied) {
   if (context.service.settings.cluster != service::kClusterInit ||
       applied.members.members.size() != 1 || applied.seal)
@@ -61,21 +109,14 @@ Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& ap
   return !has_keys;
 }
 
-Status CheckArchiveOfNewCluster(const std::string& directory, const NodeOptions& options) {
-  if (!options.may_start_empty) return OkStatus();
-  ASSIGN_OR_RETURN(const bool has_keys, HoldsKeys(directory, options.engine));
-  if (has_keys) return options.may_start_with_keys();
-  return options.may_start_empty().WithContext(
-      "cannot start a new cluster (if other nodes still have the data, use --cluster join): ");
-}
-
-}  // namespace
-
 Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applied,
-                          const std::vector<std::string>& peers, NodeIdentity& identity) {
+                          const NodeOptions& options, NodeIdentity& identity) {
   if (IsFounding(identity, applied.members, applied.position)) return OkStatus();
-  const auto is_other = [&](const std::string& peer) { return peer != context.addresses.peer; };
-  bool awaits = std::any_of(peers.begin(), peers.end(), is_other);
+  bool awaits = HasOtherPeers(options);
+  if (!awaits && identity.awaits_peers && applied.members.members.size() == 1) {
+    RETURN_IF_ERROR(
+        ListenForFormerMembers(context.service, context.network, options, context.shard.directory));
+  }
   if (awaits && !identity.awaits_peers) {
     ASSIGN_OR_RETURN(awaits, IsEmptyFirstNode(context, applied));
   }
@@ -129,7 +170,7 @@ Result<NodeIdentity> EstablishIdentity(service::Shard& shard, net::Network& netw
     shard.service.logger.Warning(why);
     return PrepareToJoin(directory, options.engine).WithContext(why + ": ");
   }
-  RETURN_IF_ERROR(CheckArchiveOfNewCluster(directory, options));
+  RETURN_IF_ERROR(CheckMayStartCluster(shard, network, options));
   ASSIGN_OR_RETURN(const NodeIdentity first,
                    InitCluster(directory, options.engine, options.addresses, options.version));
   shard.service.logger.Info("started the new cluster " + IdText(first.cluster));

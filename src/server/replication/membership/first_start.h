@@ -2,8 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
@@ -20,14 +18,20 @@ Result<std::optional<NodeIdentity>> ResumeDirectory(service::Shard& shard, const
 //
 // A wiped first node still has `init` in its configuration, and must not come back as a second,
 // empty cluster. It therefore joins if any node of cluster-peers already belongs to a cluster.
+// Without cluster-peers, it listens for a second, and fails if a member of a cluster dials it.
 Result<NodeIdentity> EstablishIdentity(service::Shard& shard, net::Network& network,
                                        const NodeOptions& options);
 
-// Decides whether this node must wait for one of `peers` before it serves clients, and stores that
-// in `identity` and on disk. An empty cluster of one that `init` has started must wait, because its
-// peers may merely have been unreachable. It keeps waiting for as long as it is given any peers.
+// Returns whether the node runs with `init`, is the only member of its cluster, and has no keys.
+Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& applied);
+
+// Decides whether this node must wait for one of its peers before it serves clients, and stores
+// that in `identity` and on disk. An empty cluster of one that `init` has started must wait,
+// because its peers may merely have been unreachable. It keeps waiting for as long as it is given
+// any peers. Without them, it listens for the members of another cluster once more, and fails if
+// one dials it.
 Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applied,
-                          const std::vector<std::string>& peers, NodeIdentity& identity);
+                          const NodeOptions& options, NodeIdentity& identity);
 
 // Verifies the open database if an earlier process has found it damaged. It records the damage in
 // the shard's health again, or removes the mark from `identity` and from the file NODE.

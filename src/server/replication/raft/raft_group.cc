@@ -85,6 +85,12 @@ Status RaftGroup::OpenFiles(GroupId group, const AppliedState& applied) {
       .cache_bytes = std::min<std::size_t>(size_max / 8, 16u << 20),
       .applied_index = passed_.index};
   ASSIGN_OR_RETURN(log_, RaftLog::Open(environment, directory, group, options));
+  if (const Status& damage = log_->node_log_damage(); !damage.ok()) {
+    context_.logger.Warning(
+        "this replica's own files are complete, but check the disk, because "
+        "the node log is damaged: " +
+        damage.error().message());
+  }
   ASSIGN_OR_RETURN(vote_, VoteFile::Open(environment.file_system(), directory, group,
                                          VoteOwner(context_.id, context_.generation)));
 
@@ -394,12 +400,27 @@ void RaftGroup::Persist() {
     if (!Check(StoreVote()) || !Check(log_->Sync(between_pieces))) return;
     has_unsynced_entries_ = false;
     synced_commit_ = log_->commit();
-    const std::uint64_t nanos = context_.Now() - began;
+    synced_at_ = context_.Now();
+    const std::uint64_t nanos = synced_at_ - began;
     recent_sync_nanos_[++counters_.log_syncs % recent_sync_nanos_.size()] = nanos / pieces;
     counters_.log_sync_nanos += nanos;
   }
   core_->Persisted(std::exchange(unconfirmed_, 0));
   Drain();
+}
+
+void RaftGroup::MarkLog() {
+  // An idle leader logs its time once per second, and each of those syncs also stores the mark.
+  constexpr std::uint64_t kRestNanos = 2 * kSecond;
+  if (context_.Now() - synced_at_ >= kRestNanos) return SettleLog();
+  if (!context_.shared.failed) Check(log_->MarkDurable());
+}
+
+void RaftGroup::SettleLog() {
+  if (context_.shared.failed || has_unsynced_entries_ || log_->is_settled()) return;
+  std::optional<net::TaskPool::BlockingScope> syncs;
+  if (context_.pools != nullptr) syncs.emplace(context_.pools->raft_loops);
+  Check(log_->Settle());
 }
 
 void RaftGroup::ApplyMembers(const LogEntry& entry) {

@@ -134,6 +134,11 @@ class RaftGroup {
   // Lets the node log do the sync of a replica, if it can. While RaftLog::awaits_node_log() holds,
   // the loop must stand still, and Persist must be its next call.
   void BeginPersist();
+  // Lets the log record how far it is durable, and settles it once it is at rest. The loop calls
+  // this ten times per second, before BeginPersist.
+  void MarkLog();
+  // Calls RaftLog::Settle, unless entries are buffered.
+  void SettleLog();
   // Passes newly committed entries and any change of leadership to the sequencer. A follower's
   // sequencer is not woken for the entries (see CommitPacing).
   void PassCommitted();
@@ -171,6 +176,7 @@ class RaftGroup {
   Ready ready_;
   std::uint64_t unconfirmed_ = 0;  // the latest Ready::number that is not persisted yet, or 0
   bool has_unsynced_entries_ = false;
+  std::uint64_t synced_at_ = context_.Now();    // when the latest sync ended
   std::optional<std::uint64_t> sync_began_at_;  // is set by BeginPersist
   const Payload empty_payload_ = std::make_shared<const std::string>();
   std::deque<ProposedEntry> waiting_;

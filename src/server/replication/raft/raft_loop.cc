@@ -278,6 +278,7 @@ void RaftLoop::DoPeriodicWork() {
   shard_changes_.Advance();
   snapshots_.Sweep();
   retention_.Sweep(snapshots_.HeldIndex());
+  group.MarkLog();
   PublishStatus();
   owner_.Publish();
   shared.sequencer_inbox.Post([](SequencerInput& input) { input.timer = true; });

@@ -78,6 +78,10 @@ class Replica final : public GroupNode {
   // Starts an election at once if the replica knows no leader.
   void Campaign();
 
+  // While this is set, the replica refuses the writes of clients if it is its shard's only voter,
+  // unless a recovery has made it so.
+  void RequireSecondVoter(bool is_required) { shared().needs_second_voter = is_required; }
+
   bool is_asleep() const { return shared().loop.is_asleep; }
   // Sets the permit. Wakes the replica if it sleeps without one, or although it has work.
   void Supervise(SleepPermit permit);

@@ -100,6 +100,7 @@ bool ReplicaSleep::IsQuiet() const {
 void ReplicaSleep::ConsiderSleep() {
   // The sequencer has had a whole period for its timer, so it is busy only with other work.
   if (!IsQuiet() || !context_.shared.sequencer_inbox.IsOwnerIdle()) return;
+  group_.SettleLog();  // A replica that sleeps does not use its disk.
   if (!group_.leads())
     return peers_.Send(group_.state().leader, NoticeOf(SleepNotice::What::kReady));
   const auto is_ready = [this](const Member& member) {

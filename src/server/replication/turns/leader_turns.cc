@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "raft_store/entry.h"
+#include "raft_store/offline.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
 #include "service/keyspace.h"
@@ -263,6 +264,14 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
                               std::uint64_t now_ms) {
   SharedState& shared = context_.shared;
   space_.Restrict(proposal);
+  const Membership& members = applier_.state().members;
+  if (shared.needs_second_voter && members.voters() == 1 && members.revision < kRecoveryGap) {
+    proposal.client_refusal = Error(
+        Code::kBusy,
+        fmt::format("the restored shard {} takes writes once a second node has copied it: start "
+                    "the other nodes, or restart a single node without cluster-peers",
+                    shard_.number));
+  }
   service::Evaluator evaluator(shard_, {.writes = &proposal.writes}, now_ms, logged_ms());
   shared.sequencer.progress.Advance(service_.settings.script_time);
   proposal.Fill(evaluator, runnable);

@@ -172,9 +172,10 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   const std::size_t index = pipeline.next;
   const std::size_t replied = pipeline.replies.size();
   const WriteSet::Mark mark = writes.mark();
+  const CommandSpec* const spec = pipeline.commands()[index].spec;
   if (!evaluator.Run(pipeline, planned, pipeline.replies)) {
     // Only a blocked command can have left writes.
-    if (writes.changes().size() > mark.changes && !Admit(mark).ok()) writes.Rewind(mark);
+    if (writes.changes().size() > mark.changes && !Admit(spec, mark).ok()) writes.Rewind(mark);
     if (writes.changes().size() > mark.changes) sync = true;
     return std::nullopt;
   }
@@ -185,12 +186,11 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
     stores = stores || change.what != Change::What::kPublish;
     syncs = syncs || change.what == Change::What::kSync;
   }
-  const Status admitted = stores ? Admit(mark) : failure;
+  const Status admitted = stores ? Admit(spec, mark) : failure;
   if (!stores) {
     // The command changed nothing. If it is a durable write, such as a DEL of a missing key, its
     // reply still depends on earlier writes, so those must be synced first (invariant 4 in
     // sequencer.h).
-    const CommandSpec* const spec = pipeline.commands()[index].spec;
     if (spec == nullptr || !spec->writes() || !syncs) return Effect::kNone;
     if (may_write != MayWrite::kNothing) sync = true;
     if (may_write != MayWrite::kNothing || !follows_unsynced) return Effect::kNone;
@@ -213,9 +213,12 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   return Effect::kNone;
 }
 
-Status Proposal::Admit(WriteSet::Mark mark) {
+Status Proposal::Admit(const CommandSpec* spec, WriteSet::Mark mark) {
   using enum Change::Purpose;
   if (may_write == MayWrite::kNothing) return failure;
+  if (!client_refusal.ok() &&
+      (spec == nullptr || !(spec->has(kServerOnly) || spec->name == "beach.sweep")))
+    return client_refusal;
   bool adds = false;
   bool has_put = false;
   bool has_counters = false;

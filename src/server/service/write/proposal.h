@@ -77,7 +77,8 @@ class Proposal {
   bool rewrites = false;  // True if they include the puts of a removal.
   std::uint64_t large_removal_bytes_left = UINT64_MAX;
   MayWrite may_write = MayWrite::kAll;
-  Status failure;                 // why `may_write` is restricted, or why the latest attempt failed
+  Status failure;         // why `may_write` is restricted, or why the latest attempt failed
+  Status client_refusal;  // An error refuses all writes other than the server's own maintenance.
   bool follows_unsynced = false;  // True if the database may contain writes that are not durable.
 
  private:
@@ -88,7 +89,7 @@ class Proposal {
   std::optional<Effect> RunNext(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned,
                                 IfCacheIsFull if_full);
   // Admits the changes since `mark` to the batch, or returns why their command must be refused.
-  Status Admit(WriteSet::Mark mark);
+  Status Admit(const CommandSpec* spec, WriteSet::Mark mark);
   void RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t planned, FairQueue& waiting);
   // Finds the next place for a pipeline that could not finish its first command.
   void PutOff(PipelineRef pipeline, bool is_blocked, FairQueue& waiting);
