@@ -8,6 +8,7 @@
 
 #include "archive/base_ages.h"
 #include "archive/base_record.h"
+#include "archive/binding.h"
 #include "archive/clock_steps.h"
 #include "archive/encryption/key_set.h"
 #include "archive/log_description.h"
@@ -40,6 +41,10 @@ void TryName(std::string_view name) {
   if (const auto event = ParseEventName(kLog, name)) CHECK(EventName(kLog, *event) == name);
   if (const auto step = ParseClockStepName(kLog, name)) CHECK(ClockStepName(kLog, *step) == name);
   if (const auto id = ParseAgeListName(kLog, name)) CHECK(AgeListName(kLog, *id) == name);
+  if (const auto run = ParseRunName(kLog, name)) CHECK(RunName(kLog, *run) == name);
+  if (const auto entry = ParseKeepName(name)) CHECK(KeepName(*entry) == name);
+  if (const auto record = DecodeBindingRecord(name))
+    CHECK(DecodeBindingRecord(EncodeBindingRecord(*record)) == record);
   if (const auto id = ParsePieceName(kLog, name))
     CHECK(PieceName(kLog, id->folder, id->file, id->piece) == name);
 }

@@ -353,7 +353,7 @@ groups:
         annotations:
           summary: The archive of {{ $labels.instance }} lacks the writes of the last {{ $value | humanizeDuration }}.
           cause: The store is unreachable, refuses the uploads, or is slower than the writes.
-          remedy: Read `messages` in /status, and repair the store before the writes exceed archive-buffer.
+          remedy: Read `messages` in /status, and repair the store before the backlog reaches its limit.
 
       - alert: BeachDBArchiveFails
         expr: beachd_archive_failing == 1
@@ -369,9 +369,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The archive of {{ $labels.instance }} has a new gap, whose time cannot be restored.
-          cause: The store was away for longer than archive-buffer lasts, the disk was nearly full, or a clock was wrong.
+          cause: The store was away for longer than the backlog could be kept, the disk was nearly full, or a clock was wrong.
           remedy: >-
-            Check with `beach backup list` that a new base follows the gap. Raise archive-buffer, or free disk space.
+            Check with `beach backup list` that a new base follows the gap. Free disk space, or raise a lowered archive-buffer.
 
       - alert: BeachDBArchiveBaseOverdue
         # An idle server makes no base, so the rule compares the base with the last archived write.

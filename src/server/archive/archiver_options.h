@@ -14,6 +14,9 @@
 
 namespace beachdb::archive {
 
+class ArchiveBinding;
+class StoredKeep;
+
 // The threads of a single archiver, or those that the archivers of a node's replicas share.
 //
 // Thread safety: thread-safe.
@@ -71,6 +74,10 @@ struct ArchiverOptions {
   bool is_directory = false;
   // The threads, which must outlive the archiver. If this is null, it starts its own.
   ArchiverThreads* threads = nullptr;
+  // These objects belong to the node, and must outlive the archiver. Without the first, it writes
+  // to any store. Without the second, it prunes by the schedule alone.
+  ArchiveBinding* binding = nullptr;
+  StoredKeep* keep = nullptr;
 };
 
 }  // namespace beachdb::archive

@@ -102,8 +102,7 @@ std::uint64_t BaseAges::AgeMsOf(const Entry& entry) const {
   return entry.age_ms + (context_.Nanos() - entry.at_nanos) / 1'000'000;
 }
 
-std::uint64_t BaseAges::NewestOldBase() const {
-  const std::uint64_t keep_ms = KeepMs();
+std::uint64_t BaseAges::NewestOldBase(std::uint64_t keep_ms) const {
   std::uint64_t newest = 0;
   for (const auto& [number, entry] : bases_) {
     if (AgeMsOf(entry) >= keep_ms) newest = number;
@@ -122,7 +121,7 @@ bool BaseAges::NeedsStoring() const {
 std::uint64_t BaseAges::DueNanos(std::uint64_t position) const {
   const bool is_idle = loaded_nanos_ && position == exchanged_position_;
   // The last list is not delayed, because an idle server is silent after it.
-  const bool is_last = NewestOldBase() == bases_.rbegin()->first;
+  const bool is_last = NewestOldBase(KeepMs()) == bases_.rbegin()->first;
   return is_idle && !is_last ? std::max(due_nanos_, idle_due_nanos_) : due_nanos_;
 }
 

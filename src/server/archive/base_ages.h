@@ -61,8 +61,8 @@ class BaseAges {
   void Add(std::uint64_t number, std::uint64_t position);
   // Adds the bases of a survey, and forgets all others.
   void Replace(std::span<const BaseSummary> bases);
-  // Returns the number of the newest base that is at least archive-keep old, or 0.
-  std::uint64_t NewestOldBase() const;
+  // Returns the number of the newest base that is at least `keep_ms` old, or 0.
+  std::uint64_t NewestOldBase(std::uint64_t keep_ms) const;
 
   // Reads and stores the ages if that is due. Only a writer sends requests, and only until the
   // archive shows that its bases are old enough. A failure is logged, and tried again after a

@@ -9,6 +9,7 @@
 
 #include "archive/base_attempt.h"
 #include "archive/shard_logs.h"
+#include "archive/stored_keep.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "server_base/data_directory.h"
@@ -70,8 +71,8 @@ void BaseScheduler::Step() {
   }
   if (context_.Nanos() >= retry_nanos_) context_.state.Report(WriterTask::kBases, KeepBases());
   ages_.Step(context_.state.facts().log);
-  if (!pruner_) PlanPruning();
-  if (pruner_ && context_.Nanos() >= prune_retry_nanos_) Prune();
+  if (!is_pruning_) PlanPruning();
+  if (is_pruning_ && context_.Nanos() >= prune_retry_nanos_) Prune();
 }
 
 void BaseScheduler::TakeRequests() {
@@ -284,9 +285,8 @@ void BaseScheduler::PlanPruning() {
   const ArchiveSchedule schedule = context_.options.schedule();
   const std::uint64_t now_ms = context_.WallMs();
   const std::uint64_t keep_ms = schedule.keep_nanos / 1'000'000;
-  const std::uint64_t old_base = ages_.NewestOldBase();
-  const bool has_expired =
-      successor_ms_ && *successor_ms_ + keep_ms <= now_ms && old_base > oldest_base_;
+  const bool has_expired = successor_ms_ && *successor_ms_ + keep_ms <= now_ms &&
+                           ages_.NewestOldBase(keep_ms) > oldest_base_;
   if (!has_new_base_ && !may_have_garbage_ && !has_expired) return;
 
   std::uint64_t pause = schedule.base_interval_nanos;
@@ -297,27 +297,35 @@ void BaseScheduler::PlanPruning() {
   if (has_new_base_ && !has_pruned_) pause = 0;
   if (context_.Nanos() - round_nanos_ < pause) return;
   has_new_base_ = false;
-  pruner_.emplace(catalog_, ExpiryRule{now_ms, keep_ms, old_base});
+  is_pruning_ = true;
+}
+
+Result<bool> BaseScheduler::PruneLogs() {
+  std::uint64_t keep_nanos = context_.options.schedule().keep_nanos;
+  if (StoredKeep* const keep = context_.options.keep) {
+    ASSIGN_OR_RETURN(keep_nanos, keep->ReadForPruning(context_.store, log().timeline));
+  }
+  const std::uint64_t keep_ms = keep_nanos / 1'000'000;
+  // A round that has failed must not go on deleting by a time that has since been raised.
+  if (!pruner_ || keep_ms > pruner_keep_ms_) {
+    pruner_.emplace(catalog_, ExpiryRule{context_.WallMs(), keep_ms, ages_.NewestOldBase(keep_ms)});
+    pruner_keep_ms_ = keep_ms;
+  }
+  RETURN_IF_ERROR(pruner_->Run());
+  return PruneAncestors(catalog_, context_.network, context_.WallMs(), keep_ms, descendant_ages_);
 }
 
 void BaseScheduler::Prune() {
-  bool has_ancestors = false;
-  const auto prune = [&]() -> Status {
-    RETURN_IF_ERROR(pruner_->Run());
-    const std::uint64_t keep_ms = context_.options.schedule().keep_nanos / 1'000'000;
-    ASSIGN_OR_RETURN(has_ancestors, PruneAncestors(catalog_, context_.network, context_.WallMs(),
-                                                   keep_ms, descendant_ages_));
-    return OkStatus();
-  };
-  const Status pruned = prune();
-  context_.state.Report(WriterTask::kPruning, pruned);
+  const Result<bool> pruned = PruneLogs();
+  context_.state.Report(WriterTask::kPruning, pruned.ok() ? OkStatus() : pruned.error());
   if (!pruned.ok()) {
     prune_retry_nanos_ = context_.Nanos() + prune_backoff_.Next();
     return;
   }
-  may_have_garbage_ = pruner_->leaves_objects() || has_ancestors;
+  may_have_garbage_ = pruner_->leaves_objects() || *pruned;
   has_pruned_ = true;
   round_nanos_ = context_.Nanos();
+  is_pruning_ = false;
   pruner_.reset();
   prune_backoff_.Reset();
   survey_nanos_.reset();  // The restorable range may start later now.

@@ -45,6 +45,8 @@ class BaseScheduler {
   // Starts a round of pruning if one is due.
   void PlanPruning();
   void Prune();
+  // Continues the round, and returns whether the log of an ancestor remains.
+  Result<bool> PruneLogs();
 
   const WriterContext& context_;
   const LogCatalog catalog_;
@@ -67,7 +69,9 @@ class BaseScheduler {
   std::uint64_t retry_nanos_ = 0;
   std::optional<std::uint64_t> failed_gap_end_;  // LogFacts::gap_end at the latest failed attempt
 
-  std::optional<Pruner> pruner_;  // set until the round is complete
+  bool is_pruning_ = false;  // stays true until the round is complete
+  std::optional<Pruner> pruner_;
+  std::uint64_t pruner_keep_ms_ = 0;
   // When the latest round ended. Before the first one, it is when this server became the writer.
   std::uint64_t round_nanos_;
   bool has_pruned_ = false;       // A round has ended since then.

@@ -86,8 +86,10 @@ Result<std::set<LogId>> FindAllLogs(objects::ObjectStore& store) {
     for (const objects::ObjectInfo& object : page) {
       const std::string_view name = object.name;
       const std::optional<LogId> log = ParseLogText(name.substr(0, name.find('/')));
-      // Release 0.4.0 leaves the age lists of a log that it removes.
-      if (log && IsObjectOfLog(*log, name) && !ParseAgeListName(*log, name)) logs.insert(*log);
+      // Older releases leave the age lists or the runs of a log that they remove.
+      if (log && IsObjectOfLog(*log, name) && !ParseAgeListName(*log, name) &&
+          !ParseRunName(*log, name))
+        logs.insert(*log);
     }
     if (page.size() < kFirstNames) return logs;
     const std::string& last = page.back().name;

@@ -50,7 +50,7 @@ class ObjectLister {
 
 // Returns the logs that have a description, in ascending order.
 Result<std::vector<LogId>> ListLogs(objects::ObjectStore& store);
-// Returns the logs that have a description, or any other object than an age list.
+// Returns the logs that have a description, or any other object than an age list or a run.
 Result<std::set<LogId>> FindAllLogs(objects::ObjectStore& store);
 
 // The numbers of the records of a log's bases, in ascending order.

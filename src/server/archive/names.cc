@@ -181,9 +181,38 @@ std::optional<std::uint64_t> ParseAgeListName(LogId log, std::string_view name) 
   return ParseHexDigits(name, 16);
 }
 
+std::string RunsFolder(LogId log) { return LogFolder(log) + "runs/"; }
+
+std::string RunName(LogId log, const SegmentRun& run) {
+  return fmt::format("{}{:020}-{:020}-{}", RunsFolder(log), run.after, run.last, run.count);
+}
+
+std::optional<SegmentRun> ParseRunName(LogId log, std::string_view name) {
+  if (!SkipNamePrefix(name, RunsFolder(log))) return std::nullopt;
+  const std::optional<std::uint64_t> after = ParsePaddedNumber(TakeField(name, '-'));
+  const std::optional<std::uint64_t> last = ParsePaddedNumber(TakeField(name, '-'));
+  const std::optional<std::uint64_t> count = ParsePlainNumber(name);
+  if (!after || !last || !count || *last <= *after) return std::nullopt;
+  return SegmentRun{*after, *last, *count};
+}
+
 bool IsObjectOfLog(LogId log, std::string_view name) {
   return ParseSegmentName(log, name) || ParseBaseName(log, name) || ParsePieceName(log, name) ||
-         ParseEventName(log, name) || ParseClockStepName(log, name) || ParseAgeListName(log, name);
+         ParseEventName(log, name) || ParseClockStepName(log, name) ||
+         ParseAgeListName(log, name) || ParseRunName(log, name);
+}
+
+std::string KeepName(const KeepEntry& entry) {
+  return fmt::format("{}{:016x}-{:020}-{}", kKeepFolder, entry.timeline, entry.number, entry.nanos);
+}
+
+std::optional<KeepEntry> ParseKeepName(std::string_view name) {
+  if (!SkipNamePrefix(name, kKeepFolder)) return std::nullopt;
+  const std::optional<std::uint64_t> timeline = ParseTimeline(TakeField(name, '-'));
+  const std::optional<std::uint64_t> number = ParsePaddedNumber(TakeField(name, '-'));
+  const std::optional<std::uint64_t> nanos = ParsePlainNumber(name);
+  if (!timeline || !number || !nanos || *nanos == 0) return std::nullopt;
+  return KeepEntry{*timeline, *number, *nanos};
 }
 
 }  // namespace beachdb::archive

@@ -7,6 +7,8 @@
 //   LOG/pieces/<number>-<attempt>/<file>.<piece>
 //   LOG/events/<time>-<position>-<kind>
 //   LOG/ages/<id>.ages
+//   LOG/runs/<after>-<last>-<count>
+//   keep/<timeline>-<number>-<nanoseconds>
 //
 // Names are complete, as ObjectStore takes and returns them, and folders end in "/". Each parser
 // accepts exactly the names that its builder makes, and returns nullopt for all others.
@@ -48,6 +50,7 @@ std::string BasesFolder(LogId log);
 std::string PiecesFolder(LogId log);
 std::string EventsFolder(LogId log);
 std::string AgesFolder(LogId log);
+std::string RunsFolder(LogId log);
 
 std::string SegmentName(LogId log, std::uint64_t after);
 // Returns the position that the segment follows.
@@ -106,7 +109,32 @@ std::optional<LogEvent> ParseEventName(LogId log, std::string_view name);
 std::string AgeListName(LogId log, std::uint64_t id);
 std::optional<std::uint64_t> ParseAgeListName(LogId log, std::string_view name);
 
-// Returns whether `name` is that of a segment, base record, piece, event or age list of `log`.
+// Says that `count` segments, each of which continues the one before it, span (after, last].
+struct SegmentRun {
+  std::uint64_t after = 0;
+  std::uint64_t last = 0;
+  std::uint64_t count = 0;
+
+  friend bool operator==(const SegmentRun&, const SegmentRun&) = default;
+};
+
+std::string RunName(LogId log, const SegmentRun& run);
+std::optional<SegmentRun> ParseRunName(LogId log, std::string_view name);
+
+// Returns whether `name` is that of a segment, base record, piece, event, age list or run of `log`.
 bool IsObjectOfLog(LogId log, std::string_view name);
+
+// One value of archive-keep. The greatest entry of a timeline is in force.
+struct KeepEntry {
+  std::uint64_t timeline = 0;
+  std::uint64_t number = 0;
+  std::uint64_t nanos = 0;
+
+  friend auto operator<=>(const KeepEntry&, const KeepEntry&) = default;
+};
+
+inline constexpr std::string_view kKeepFolder = "keep/";
+std::string KeepName(const KeepEntry& entry);
+std::optional<KeepEntry> ParseKeepName(std::string_view name);
 
 }  // namespace beachdb::archive

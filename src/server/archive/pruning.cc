@@ -78,6 +78,18 @@ Status PruneSegments(const LogCatalog& catalog, const NeedsOfBases& needs) {
   }
 }
 
+Status PruneRuns(const LogCatalog& catalog, const NeedsOfBases& needs) {
+  ObjectLister lister(catalog.store(), RunsFolder(catalog.log()));
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
+    if (!object) return OkStatus();
+    const std::optional<SegmentRun> run = ParseRunName(catalog.log(), object->name);
+    if (!run) continue;
+    if (run->after >= needs.segment) return OkStatus();
+    RETURN_IF_ERROR(catalog.store().Delete(object->name));
+  }
+}
+
 // The names are in the order of their times, which a wrong clock disturbs, so all are examined.
 Status PruneEvents(const LogCatalog& catalog, const NeedsOfBases& needs) {
   ObjectLister lister = catalog.Events();
@@ -131,6 +143,7 @@ Status Pruner::Run() {
     const bool lacks_records = AddNeedsOfMissingBases(rule_, *needs);
     RETURN_IF_ERROR(PrunePieces(catalog_, *needs));
     RETURN_IF_ERROR(PruneSegments(catalog_, *needs));
+    RETURN_IF_ERROR(PruneRuns(catalog_, *needs));
     RETURN_IF_ERROR(PruneEvents(catalog_, *needs));
     expired_.emplace();
     for (std::size_t i = 0;

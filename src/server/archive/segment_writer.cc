@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "archive/admission.h"
+#include "archive/binding.h"
 #include "archive/lag_watch.h"
 #include "archive/log_head.h"
 #include "archive/shard_logs.h"
@@ -18,6 +19,7 @@ namespace beachdb::archive {
 namespace {
 
 constexpr std::uint64_t kHeadAgeMaxMs = 60'000;
+constexpr std::uint64_t kRunSegments = 256;  // see missing_segments.h
 constexpr std::uint64_t kHeadPollNanos = 10 * kOneSecondNanos;
 constexpr int kPollsBeforeTakeover = 1;
 // A node that has the batches needs a pause after a failure and two polls to take over.
@@ -31,7 +33,8 @@ constexpr std::uint64_t kSegmentBackoffMinNanos = kOneSecondNanos / 10;
 constexpr std::uint64_t kRefusalPauseNanos = 10 * kOneSecondNanos;
 
 constexpr std::string_view kGapOfLostBatches =
-    "the server no longer has the next writes: check the store, or raise archive-buffer";
+    "the server no longer has the next writes: check the store, the free disk space and "
+    "archive-buffer";
 constexpr std::string_view kGapOfFullDisk = "the server's disk was nearly full";
 constexpr std::string_view kGapOfDamage = "its last segment is damaged: check the store";
 constexpr std::string_view kGapOfRecovery = "the shard was recovered after the loss of its quorum";
@@ -78,12 +81,14 @@ Result<std::uint64_t> SegmentWriter::Step() {
     });
     return next_step_nanos_;
   }
+  is_admitted_ = false;
   knows_head_ = false;
   poll_nanos_.reset();
   return stepped.error();
 }
 
 Status SegmentWriter::TryStep() {
+  if (!is_admitted_) RETURN_IF_ERROR(Admit());
   if (seal_) {
     // This comes before the registration, which would bring back a log that has expired.
     if (!knows_head_) RETURN_IF_ERROR(ReadHead());
@@ -104,7 +109,8 @@ Status SegmentWriter::TryStep() {
   if (ready_.empty()) return OkStatus();
   // The next step reads the source at once, and so finds a backlog and the oldest write in it.
   next_step_nanos_ = 0;
-  return Upload();
+  RETURN_IF_ERROR(Upload());
+  return RecordRun();
 }
 
 void SegmentWriter::Finish() {
@@ -114,7 +120,20 @@ void SegmentWriter::Finish() {
 
 // ---- the head -----------------------------------------------------------------------------------
 
+Status SegmentWriter::Admit() {
+  const ArchiverOptions& options = context_.options;
+  Status admitted = options.binding != nullptr
+                        ? options.binding->Admit(catalog_, options.is_directory)
+                        : OkStatus();
+  is_admitted_ = admitted.ok();
+  is_refused_ = !admitted.ok();
+  // The binding must learn when the archive has the timeline again.
+  if (is_refused_) is_registered_ = false;
+  return admitted;
+}
+
 Status SegmentWriter::Register() {
+  RETURN_IF_ERROR(Admit());
   LogDescription description{
       .id = catalog_.log(),
       .source = identity_.is_cluster ? SourceKind::kCluster : SourceKind::kServer,
@@ -125,6 +144,7 @@ Status SegmentWriter::Register() {
     description.replicas = identity_.child->replicas;
   }
   RETURN_IF_ERROR(RegisterLog(context_.store, description));
+  if (context_.options.binding != nullptr) context_.options.binding->Confirm(timeline());
   is_registered_ = true;
   context_.state.Update([](WriterFacts& facts) { ++facts.log.outside_changes; });
   return OkStatus();
@@ -204,8 +224,7 @@ Status SegmentWriter::ForgetLostHead() {
 
   context_.logger.Warning(fmt::format(
       "{} no longer has the last segment, which ended at position {}, probably because a volume "
-      "was mounted or files were deleted: the archive continues from what is there now, so run "
-      "`beach backup verify`",
+      "was mounted or unmounted, or files were deleted: run `beach backup verify`",
       context_.store.url(), head_->last.position));
   Adopt(std::nullopt);
   context_.state.Update([&](WriterFacts& facts) {
@@ -225,6 +244,9 @@ void SegmentWriter::Advance() {
   const std::uint64_t bytes = ready_.front().encoded.bytes.size();
   ready_.pop_front();
   head_ = head;
+  if (run_.count == 0 || run_.last != head.after.position) run_ = {.after = head.after.position};
+  run_.last = head.last.position;
+  ++run_.count;
   head_damage_.clear();
   poll_nanos_.reset();
   still_polls_ = 0;
@@ -240,6 +262,13 @@ void SegmentWriter::Advance() {
     context_.state.CountGap(fmt::format("from position {} to {}, and needs a new base, because {}",
                                         head.after.position, head.last.position, gap_cause_));
   }
+}
+
+Status SegmentWriter::RecordRun() {
+  if (run_.count < kRunSegments) return OkStatus();
+  // A lost run only makes a listing read more headers, so it is not tried again.
+  RETURN_IF_ERROR(context_.store.Create(RunName(catalog_.log(), std::exchange(run_, {})), {}));
+  return OkStatus();
 }
 
 void SegmentWriter::Adopt(const std::optional<SegmentHeader>& head) {
@@ -282,7 +311,7 @@ void SegmentWriter::Publish() const {
     log.head_is_own = head_is_own_;
     // A new leader does not know of the base that an operator has asked this node for.
     const bool owes_base = facts.requests.made > facts.requests.ended;
-    log.is_writer = (leads_ || has_taken_over_ || owes_base) && !seal_;
+    log.is_writer = (leads_ || has_taken_over_ || owes_base) && !seal_ && !is_refused_;
     log.is_paused = is_paused_;
     log.ExtendRange();
     wakes_bases =
@@ -589,7 +618,8 @@ net::PoolTask::Step SegmentWriterStep(const WriterContext& context) {
   return [&context, runner = std::make_shared<Runner>()] {
     auto& [writer, backoff] = *runner;
     const std::optional<SourceIdentity> identity = context.source.identity();
-    if (!identity) {
+    const ArchiveBinding* const binding = context.options.binding;
+    if (!identity || (binding != nullptr && !binding->is_ready())) {
       context.state.Update([](WriterFacts& facts) { facts.log.is_writer = false; });
       return context.Nanos() + kIdentityPollNanos;
     }

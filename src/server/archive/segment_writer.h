@@ -50,6 +50,8 @@ class SegmentWriter {
   // Ends the archiver's work, because the log has reached its seal.
   void Finish();
 
+  // Asks the binding whether this node may write to the archive.
+  Status Admit();
   Status Register();
   // Finds out whether the head is this server's own, without writing anything.
   Status ExamineHead();
@@ -65,6 +67,8 @@ class SegmentWriter {
   Status ForgetLostHead();
   // Makes the first of the ready segments the head.
   void Advance();
+  // Records the run of this writer's latest segments, once it is long enough.
+  Status RecordRun();
   // Drops everything that was prepared, and continues after a head that someone else has written.
   void Adopt(const std::optional<SegmentHeader>& head);
   void AcceptHead();
@@ -109,6 +113,8 @@ class SegmentWriter {
   std::uint64_t wanted_position_ = 0;
   std::uint64_t next_step_nanos_ = 0;
 
+  bool is_admitted_ = false;  // false at first, and after a failure
+  bool is_refused_ = false;   // The latest Admit has failed.
   bool is_registered_ = false;
   bool knows_head_ = false;  // false at first, and after a failure
   std::optional<SegmentHeader> head_;
@@ -124,6 +130,8 @@ class SegmentWriter {
   std::string_view gap_cause_;                 // of the gap in `ready_`
   std::uint64_t read_nanos_ = 0;               // when Prepare last began to read the source
   std::optional<std::uint64_t> upload_nanos_;  // when the latest upload began
+
+  SegmentRun run_;  // the latest segments of this writer that no stored run covers
 
   bool is_paused_ = false;  // stays true until the gap is the head
   Status backlog_;  // is an error while the head stands still before batches that this node lacks

@@ -66,11 +66,12 @@ Status SurveyBases(const LogCatalog& catalog, LogSurvey& survey) {
 }
 
 // Gives an inherited base its time, or omits it.
-Status SurveyParent(const LogCatalog& catalog, LogSurvey& survey) {
+Status SurveyParent(const LogCatalog& catalog, std::span<const SegmentHole> holes,
+                    LogSurvey& survey) {
   if (survey.bases.empty() || !survey.bases.front().is_inherited) return OkStatus();
   BaseSummary& base = survey.bases.front();
   ASSIGN_OR_RETURN(const LogSurvey parent,
-                   SurveyLog(LogCatalog(catalog.store(), ParentLogOf(catalog.log()))));
+                   SurveyLog(LogCatalog(catalog.store(), ParentLogOf(catalog.log())), holes));
   const bool is_open = parent.head && !parent.ranges.empty() && !parent.ranges.back().gap;
   const bool has_seal =
       parent.head && cluster::StartOfChild(parent.head->last.position).index >= base.position;
@@ -126,11 +127,38 @@ Result<std::vector<SegmentHeader>> SurveyGaps(const LogCatalog& catalog, LogSurv
   }
   std::vector<SegmentHeader> stops = survey.gaps;
   if (survey.head && starts.contains(survey.head->last.position)) {
-    stops.push_back({.after = survey.head->last,
+    stops.push_back({.kind = SegmentKind::kGap,
+                     .after = survey.head->last,
                      .last = {UINT64_MAX, 0},
                      .previous_time_ms = survey.head->last_time_ms});
   }
   return stops;
+}
+
+// Adds the log's holes to the gaps and to `stops`. They differ from those by their kind.
+void AddHoles(LogId log, std::span<const SegmentHole> holes, std::vector<SegmentHeader>& stops,
+              LogSurvey& survey) {
+  std::uint64_t reported_end = 0;
+  for (const SegmentHole& hole : holes) {
+    // A hole that spans a base is found once before it, and once after it.
+    if (hole.log != log || std::exchange(reported_end, hole.last) == hole.last) continue;
+    const SegmentHeader stop{.log = log,
+                             .after = {hole.after},
+                             .last = {hole.last},
+                             .previous_time_ms = hole.time_ms,
+                             .last_time_ms = hole.time_ms};
+    for (std::vector<SegmentHeader>* const list : {&stops, &survey.gaps}) {
+      list->insert(std::ranges::upper_bound(*list, hole.after, {},
+                                            [](const auto& gap) { return gap.after.position; }),
+                   stop);
+    }
+    const std::string name = SegmentName(log, hole.after);
+    if (std::ranges::count(survey.problems, name, &ObjectProblem::object) > 0) continue;
+    survey.problems.push_back(
+        {name,
+         fmt::format("{}: the segment with the writes after position {} is missing or damaged",
+                     name, hole.after)});
+  }
 }
 
 Status SurveySteps(const LogCatalog& catalog, LogSurvey& survey) {
@@ -148,6 +176,10 @@ void SurveyRanges(const std::vector<SegmentHeader>& gaps, LogSurvey& survey) {
   auto gap = gaps.begin();
   for (BaseSummary& base : survey.bases) {
     while (gap != gaps.end() && gap->last.position <= base.position) ++gap;
+    // A restore reads on from its base, so a base at a hole restores no time.
+    if (gap != gaps.end() && !gap->is_gap() &&
+        (gap->after.position <= base.position || gap->previous_time_ms < base.time_ms))
+      continue;
     std::optional<std::uint64_t> stop;
     std::uint64_t to_ms = survey.head ? survey.head->last_time_ms : 0;
     if (gap != gaps.end()) {
@@ -268,13 +300,14 @@ std::uint64_t LogSurvey::latest_from_ms() const {
                                                           : ListedRanges(*this).back().from_ms;
 }
 
-Result<LogSurvey> SurveyLog(const LogCatalog& catalog) {
+Result<LogSurvey> SurveyLog(const LogCatalog& catalog, std::span<const SegmentHole> holes) {
   LogSurvey survey;
   // A base is recorded after its segments, so this order finds no base beyond the head.
   RETURN_IF_ERROR(SurveyBases(catalog, survey));
-  RETURN_IF_ERROR(SurveyParent(catalog, survey));
+  RETURN_IF_ERROR(SurveyParent(catalog, holes, survey));
   RETURN_IF_ERROR(SurveyHead(catalog, survey));
-  ASSIGN_OR_RETURN(const std::vector<SegmentHeader> stops, SurveyGaps(catalog, survey));
+  ASSIGN_OR_RETURN(std::vector<SegmentHeader> stops, SurveyGaps(catalog, survey));
+  AddHoles(catalog.log(), holes, stops, survey);
   RETURN_IF_ERROR(SurveySteps(catalog, survey));
   RETURN_IF_ERROR(SurveyDescription(catalog, survey));
   SurveyRanges(stops, survey);
@@ -282,12 +315,13 @@ Result<LogSurvey> SurveyLog(const LogCatalog& catalog) {
 }
 
 Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
-                                             std::optional<std::uint64_t> timeline) {
+                                             std::optional<std::uint64_t> timeline,
+                                             std::span<const SegmentHole> holes) {
   ASSIGN_OR_RETURN(const std::set<LogId> logs, FindAllLogs(store));
   std::vector<LogSurvey> surveys;
   for (const LogId log : logs) {
     if (timeline && log.timeline != *timeline) continue;
-    ASSIGN_OR_RETURN(LogSurvey survey, SurveyLog(LogCatalog(store, log)));
+    ASSIGN_OR_RETURN(LogSurvey survey, SurveyLog(LogCatalog(store, log), holes));
     surveys.push_back(std::move(survey));
   }
   for (LogSurvey& survey : surveys) NoteLostShards(surveys, survey);

@@ -53,6 +53,14 @@ struct ObjectProblem {
   std::string message;  // a complete message, which includes that name
 };
 
+// The positions (after, last] of a log, whose segments are missing or have a damaged header.
+struct SegmentHole {
+  LogId log;
+  std::uint64_t after = 0;
+  std::uint64_t last = 0;     // is UINT64_MAX if no segment follows
+  std::uint64_t time_ms = 0;  // the last time that a restore reaches before the hole
+};
+
 struct LogSurvey {
   LogDescription description;
   std::vector<BaseSummary> bases;  // the usable and readable ones, oldest first
@@ -84,12 +92,14 @@ struct LogSurvey {
 // listed in the result. If the description is one of them, the survey infers its fields, and
 // leaves `database` empty. An error comes from the store, or is kNotSupported for a newer format.
 // An inherited base is usable only if a survey of the parent's log reaches the seal.
-Result<LogSurvey> SurveyLog(const LogCatalog& catalog);
+// Each of the `holes` (see missing_segments.h) becomes a problem, and ends a range as a gap does.
+Result<LogSurvey> SurveyLog(const LogCatalog& catalog, std::span<const SegmentHole> holes = {});
 
 // Surveys all logs, or those of one timeline, in the order of their creation. This includes a log
 // that has lost its description. A backup that has lost a shard is a problem of the log 0.
 Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
-                                             std::optional<std::uint64_t> timeline = {});
+                                             std::optional<std::uint64_t> timeline = {},
+                                             std::span<const SegmentHole> holes = {});
 
 struct FoundShardBase {
   const LogSurvey* log = nullptr;

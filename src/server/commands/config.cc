@@ -92,6 +92,10 @@ Status ConfigGet(Call& call) {
 
 // Gives the option the value that it has in `next`, until the command is rolled back.
 void ChangeOption(const Call& call, const Setting& setting, const Settings& next) {
+  ArchiveView* const archive = call.service.shard().archive;
+  if (setting.number == &Settings::archive_keep && archive != nullptr)
+    call.AfterCommit(
+        [archive, nanos = std::uint64_t{next.archive_keep}] { archive->SetKeep(nanos); });
   if (!IsStoredOption(setting))
     return call.SetFlag(call.service.settings.*setting.number, next.*setting.number);
   ApplyOptionRecord(call, KeyOfStoredOption(setting.name), setting.Get(next));

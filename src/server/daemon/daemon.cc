@@ -18,6 +18,7 @@
 #include "daemon/access/load_access.h"
 #include "daemon/config.h"
 #include "daemon/http_routes.h"
+#include "daemon/keep_option.h"
 #include "daemon/log_writer.h"
 #include "daemon/process.h"
 #include "daemon/sentinel_server.h"
@@ -216,6 +217,8 @@ class Daemon {
     for (const std::string& warning : access.warnings) logger().Warning(warning);
     sentinel_.ReplacePassword(next.sentinel_password_hash);
     ReloadOptions(changed, next);
+    if (ArchiveView* const archive = server_.service().shard().archive)
+      archive->SetKeepFlag(KeepFlagOf(next));
     ReloadIgnoredValues(next);
     service::ReloadAccessValues(settings_.access, next.access);
     settings_.warnings = next.warnings;

@@ -10,11 +10,13 @@
 #include "archive/admission.h"
 #include "archive/archiver.h"
 #include "archive/archiver_options.h"
+#include "archive/binding.h"
 #include "archive/encryption/encrypted_store.h"
 #include "archive/feed_source.h"
 #include "archive/source_support.h"
 #include "archive/timeline_file.h"
 #include "base/try.h"
+#include "daemon/keep_option.h"
 #include "format/file_names.h"
 #include "objects/open_store.h"
 #include "raft_store/member_directory.h"
@@ -40,6 +42,11 @@ Result<std::string> StoredDatabaseUuid(const service::Shard& shard) {
   if (!has_database) return std::string();
   ASSIGN_OR_RETURN(const std::string engine, EnginePath(shard.db.fs(), shard.directory));
   return archive::ReadDatabaseUuid(shard.db.fs(), engine);
+}
+
+archive::ClusterReader ClusterReaderOf(const service::Service& service) {
+  if (service.cluster == nullptr) return {};
+  return [&service] { return service.cluster->status(); };
 }
 
 void AddArchiveCounts(const ArchiveStatus& one, ArchiveStatus& sum) {
@@ -97,7 +104,11 @@ ServerArchive::ServerArchive(service::Shard& shard, net::Network& network, Store
         return OpenServerStore(service, service.settings.archive, replacement);
       }),
       threads_(std::make_shared<archive::ArchiverThreads>(network, logger_,
-                                                          archive::ArchiverThreads::Use::kShared)) {
+                                                          archive::ArchiverThreads::Use::kShared)),
+      binding_(std::make_shared<archive::ArchiveBinding>(
+          shard.db.fs(), shard.directory, ClusterReaderOf(service_), service_.logger)),
+      keep_(std::make_shared<KeepOption>(shard, network, ClusterReaderOf(service_))),
+      is_root_(true) {
   idle_status_.url = service_.settings.archive;
 }
 
@@ -110,6 +121,8 @@ ServerArchive::ServerArchive(service::Shard& shard, ServerArchive& root)
       }),
       open_store_(root.open_store_),
       threads_(root.threads_),
+      binding_(root.binding_),
+      keep_(root.keep_),
       root_(&root) {
   idle_status_.url = service_.settings.archive;
   MutexLock lock(root.mu_);
@@ -222,6 +235,13 @@ Status ServerArchive::StartWith(archive::LogSource& source) {
   if (root_ != nullptr) options.segment_bytes /= 4;
   ASSIGN_OR_RETURN(store_, open_store_().WithContext("archive: "));
   options.is_directory = !objects::IsUrl(store_->url());
+  options.binding = binding_.get();
+  options.keep = &keep_->stored();
+  if (is_root_) {
+    // The archivers of the replicas may run already, but they wait until the binding is open.
+    RETURN_IF_ERROR(keep_->Start(*store_, *binding_));
+    RETURN_IF_ERROR(binding_->Open(store_->url()));
+  }
   auto archiver = std::make_unique<archive::Archiver>(source, *store_, service_.environment,
                                                       network_, logger_, std::move(options));
   RETURN_IF_ERROR(archiver->Start());
@@ -268,6 +288,7 @@ void ServerArchive::Stop() {
     archiver = std::move(archiver_);
   }
   archiver.reset();
+  if (is_root_) keep_->Stop();
   stopping_ = true;
   if (feed_thread_ != nullptr) feed_timer_->Wake();
   feed_thread_.reset();
@@ -280,6 +301,7 @@ ArchiveStatus ServerArchive::status() const {
   MutexLock lock(mu_);
   ArchiveStatus current = archiver_ != nullptr ? archiver_->status() : idle_status_;
   if (current.problem.empty()) current.problem = feed_problem_;
+  if (is_root_) current.keep_notice = keep_->Notice();
   AddArchiveCounts(stopped_counts_, current);
   // The root's log has ended at its seal, so the times of the replicas take the place of its own.
   if (!replicas_.empty()) {
@@ -295,13 +317,27 @@ ArchiveStatus ServerArchive::status() const {
   current.restorable_to_ms = std::min(current.restorable_to_ms, last_ms);
   if (!replicas_.empty() && (current.last_base_ms == 0 || last_ms < current.restorable_from_ms))
     current.restorable_from_ms = current.restorable_to_ms = 0;
+  current.is_stopped = binding_->is_stopped() && !current.problem.empty();
   return current;
 }
 
 bool ServerArchive::RequestCompleteBase() {
   MutexLock lock(mu_);
-  return archiver_ != nullptr && archiver_->RequestCompleteBase();
+  if (archiver_ == nullptr || !archiver_->RequestCompleteBase()) return false;
+  binding_->Override();
+  return true;
 }
+
+std::vector<std::string> ServerArchive::claims() const {
+  std::vector<std::string> all;
+  binding_->AddClaims(all);
+  keep_->stored().AddClaims(all);
+  return all;
+}
+
+void ServerArchive::SetKeep(std::uint64_t nanos) { keep_->Set(nanos); }
+
+void ServerArchive::SetKeepFlag(std::optional<std::uint64_t> nanos) { keep_->SetFlag(nanos); }
 
 void RemoveArchiveLeftovers(service::Shard& shard) {
   const service::Settings& settings = shard.service.settings;

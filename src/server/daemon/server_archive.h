@@ -11,6 +11,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,12 +24,15 @@
 #include "service/service.h"
 
 namespace beachdb::archive {
+class ArchiveBinding;
 class Archiver;
 struct ArchiverThreads;
 class FeedSource;
 }  // namespace beachdb::archive
 
 namespace beachdb::server {
+
+class KeepOption;
 
 // Returns a new client of the archive's store. It must be thread-safe.
 using StoreOpener = std::function<Result<std::unique_ptr<objects::ObjectStore>>()>;
@@ -74,6 +78,9 @@ class ServerArchive final : public ArchiveView {
 
   ArchiveStatus status() const override EXCLUDES(mu_);
   bool RequestCompleteBase() override EXCLUDES(mu_);
+  std::vector<std::string> claims() const override;
+  void SetKeep(std::uint64_t nanos) override;
+  void SetKeepFlag(std::optional<std::uint64_t> nanos) override;
   const StoreOpener& store_opener() const { return open_store_; }
 
  private:
@@ -89,6 +96,9 @@ class ServerArchive final : public ArchiveView {
   StoreOpener open_store_;
   std::unique_ptr<objects::ObjectStore> store_;
   const std::shared_ptr<archive::ArchiverThreads> threads_;  // of all replicas
+  const std::shared_ptr<archive::ArchiveBinding> binding_;   // of the node
+  const std::shared_ptr<KeepOption> keep_;                   // of the node
+  const bool is_root_ = false;
   ServerArchive* root_ = nullptr;  // Only a replica's archive has one, until it stops.
 
   // Only a standalone server has these parts. They have their own thread, because the disk fills

@@ -84,8 +84,27 @@ void CollectArchiveMetrics(const Shard& shard, std::vector<ExportedMetric>& all)
 
 void AddArchiveMessage(const Shard& shard, std::vector<std::string>& messages) {
   if (shard.archive == nullptr) return;
-  std::string problem = shard.archive->status().problem;
-  if (!problem.empty()) messages.push_back(std::move(problem));
+  ArchiveStatus status = shard.archive->status();
+  const bool is_in_diagnosis = status.is_stopped && shard.service.cluster != nullptr;
+  if (!status.problem.empty() && !is_in_diagnosis) messages.push_back(std::move(status.problem));
+}
+
+void AddStoppedArchives(const Shard& root, cluster::ClusterStatus& status) {
+  if (root.archive != nullptr) {
+    const ArchiveStatus own = root.archive->status();
+    if (own.is_stopped)
+      status.problems.push_back("This node has stopped archiving: " + own.problem);
+  }
+  for (const cluster::MemberStatus& one : status.members) {
+    if (!one.live || !one.report || one.member.id == status.self ||
+        std::ranges::count(one.report->options, kArchiveStoppedClaim,
+                           &cluster::ReportedOption::name) == 0)
+      continue;
+    status.problems.push_back(fmt::format(
+        "Node {} has stopped archiving, because it lacks the archive's volume or runs from a copy. "
+        "Its own status and its log give the remedy.",
+        cluster::IdText(one.member.id)));
+  }
 }
 
 std::string ArchiveInfoLines(const Shard& shard) {
@@ -108,6 +127,7 @@ std::string WithArchiveText(const Shard& shard, std::string text) {
                       EscapeBytes(status.url, kArchiveTextBytesMax), ArchiveTimelineText(status),
                       range, std::ceil(static_cast<double>(ArchiveLagMs(shard, status)) / 100) / 10,
                       status.uploads_base ? ", uploading a base" : "");
+  if (!status.keep_notice.empty()) text += "notice: " + status.keep_notice + "\n";
   if (!status.problem.empty())
     text += "problem: " + EscapeBytes(status.problem, kArchiveTextBytesMax) + "\n";
   return text;
@@ -120,6 +140,7 @@ std::string WithArchiveJson(const Shard& shard, std::string json) {
   object.Add("url", status.url)
       .Raw("timeline", status.timeline == 0 ? "null" : JsonQuote(ArchiveTimelineText(status)))
       .Raw("problem", status.problem.empty() ? "null" : JsonText(status.problem))
+      .Raw("keep_notice", status.keep_notice.empty() ? "null" : JsonText(status.keep_notice))
       .Add("position", status.position)
       .Add("lag_ms", ArchiveLagMs(shard, status))
       .Add("restorable_from_ms", status.restorable_from_ms)

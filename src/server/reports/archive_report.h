@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "reports/metric_export.h"
+#include "server_base/cluster_control.h"
 #include "service/service.h"
 
 namespace beachdb::service {
@@ -14,6 +15,8 @@ namespace beachdb::service {
 void CollectArchiveMetrics(const Shard& shard, std::vector<ExportedMetric>& all);
 // Appends the archive's problem to `messages`, if it has one.
 void AddArchiveMessage(const Shard& shard, std::vector<std::string>& messages);
+// Adds a problem for each member whose archive is stopped, which makes the cluster unhealthy.
+void AddStoppedArchives(const Shard& root, cluster::ClusterStatus& status);
 
 // Returns the fields of INFO's Persistence section that are not numbers, and so are not metrics.
 std::string ArchiveInfoLines(const Shard& shard);

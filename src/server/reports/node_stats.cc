@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "reports/archive_report.h"
 #include "reports/spared_data.h"
 
 namespace beachdb::service {
@@ -109,6 +110,7 @@ cluster::ClusterStatus ClusterStatusOf(const Service& service) {
   cluster::ClusterStatus status = *service.cluster->status();
   if (const auto spared = ReportSparedData(service); spared && spared->is_problem)
     status.problems.push_back(spared->text);
+  AddStoppedArchives(service.shard(), status);
   const std::shared_ptr<const ShardView> view = service.shard_view();
   if (view == nullptr) return status;
   std::int64_t lead_ms = 0;

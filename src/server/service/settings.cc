@@ -173,10 +173,11 @@ constexpr Setting kSettings[] = {
                  "since the base before its time."),
     LongDuration("archive-keep", &Settings::archive_keep, kHour,
                  "Time for which the archive can restore every moment. Older data is deleted "
-                 "from it."),
+                 "from it. The archive stores this value."),
     Size("archive-buffer", &Settings::archive_buffer, 2 * kMiB, kTiB, kAnyTime,
          "Maximum size of the log that the server keeps on disk while the archive is "
-         "unreachable. Beyond it, the archive gets a gap and then a new base."),
+         "unreachable. The log also takes at most a quarter of the spare disk space. Beyond "
+         "either limit, the archive gets a gap and then a new base."),
     Text("redis-dir", "DIR", &Settings::redis_dir, kAtStart,
          "Directory with the data files of a Redis that this server replaces. A server that "
          "creates its database loads them first, and never changes them. The default is dir."),

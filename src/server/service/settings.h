@@ -72,7 +72,7 @@ struct Settings {
   RelaxedAtomic archive_interval = kSecond;
   RelaxedAtomic archive_base_interval = 21'600 * kSecond;  // 6 hours
   RelaxedAtomic archive_keep = 604'800 * kSecond;          // 7 days
-  RelaxedAtomic archive_buffer = 1u << 30;
+  RelaxedAtomic archive_buffer = std::uint64_t{1} << 40;   // The free disk space sets the limit.
 
   std::string redis_dir;
   std::string dbfilename = "dump.rdb";

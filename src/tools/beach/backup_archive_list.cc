@@ -1,6 +1,7 @@
 // Implements `beach backup list` for an archive.
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -10,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "archive/listed_ranges.h"
+#include "archive/missing_segments.h"
 #include "archive/restore/shard_events.h"
 #include "archive/restore/shard_tree.h"
 #include "archive/restore/time_search.h"
@@ -162,6 +164,7 @@ void PrintArchiveLog(const archive::LogSurvey& log, const archive::TimelineEvent
   if (log.bases.empty()) {
     console.WriteLine("  there is no base, so nothing can be restored");
   } else {
+    if (log.ranges.empty()) console.WriteLine("  segments are missing, so no time can be restored");
     if (!IsLogOfBackups(log)) PrintArchiveRanges(log, console);
     PrintArchiveBases(log, console);
   }
@@ -229,13 +232,24 @@ Outcome ListPositions(const Common& common, const std::string& at, const Surveye
   return kExitDone;
 }
 
+// Returns the surveys of `opened`, with ranges that end where a segment is missing.
+Result<std::vector<archive::LogSurvey>> SurveyWithHoles(const SurveyedArchive& opened,
+                                                        std::optional<std::uint64_t> timeline) {
+  constexpr std::uint64_t kSearchNanos = 20'000'000'000;
+  ASSIGN_OR_RETURN(
+      const archive::MissingSegments missing,
+      archive::FindMissingSegments(*opened.store, net::PosixNetwork(), opened.logs, kSearchNanos));
+  SayWarnings(missing.warnings);
+  if (missing.holes.empty()) return opened.logs;
+  return archive::SurveyArchive(*opened.store, timeline, missing.holes);
+}
+
 }  // namespace
 
 Outcome ListArchive(const Common& common, const BackupArguments& arguments, Console& console) {
   ASSIGN_OR_RETURN(SurveyedArchive opened, OpenArchive(arguments, arguments.timeline));
   // The base of one shard is no backup. The log 0 lists the backups, and the shards that they lack.
-  std::erase_if(opened.logs,
-                [](const archive::LogSurvey& log) { return log.is_shard_of_backups(); });
+  std::erase_if(opened.logs, std::mem_fn(&archive::LogSurvey::is_shard_of_backups));
   if (arguments.at) return ListPositions(common, *arguments.at, opened, console);
   ExitCode code = kExitDone;
   archive::EventLimits limits;
@@ -243,7 +257,10 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
   std::vector<ShardedTimeline> sharded;
   std::set<std::uint64_t> timelines;
   std::vector<std::string> logs;
-  const std::vector<archive::LogSurvey> listed = archive::WithListedRanges(opened.logs);
+  ASSIGN_OR_RETURN(std::vector<archive::LogSurvey> listed,
+                   SurveyWithHoles(opened, arguments.timeline));
+  std::erase_if(listed, std::mem_fn(&archive::LogSurvey::is_shard_of_backups));
+  listed = archive::WithListedRanges(listed);
   for (const archive::LogSurvey& log : listed) {
     if (!log.problems.empty()) code = kExitNotFound;
     archive::TimelineEvents list;

@@ -202,6 +202,14 @@ ARCHIVE_TEST(ServerArchiveTest, AnOutageBeyondTheBufferLeavesAGapAndThenABase) {
   EXPECT_THAT(RestoreTo(machine(AddNode()), {.time_ms = lost_ms}).ToString(), HasSubstr("gap"));
 }
 
+ARCHIVE_TEST(ServerArchiveTest, ByDefaultOnlyTheFreeSpaceLimitsTheBacklog) {
+  StartServer();
+  machine(0).faults().LimitSpace(std::uint64_t{400} << 30);
+  Pass(1000);
+  const std::uint64_t limit_gib = ServerDb(*this).GetChangeFeedStats().retention_bytes >> 30;
+  EXPECT_THAT(limit_gib, testing::AllOf(testing::Ge(85u), testing::Le(115u)));
+}
+
 ARCHIVE_TEST(ServerArchiveTest, AnAbsentStoreDoesNotFillTheDisk) {
   blob_bytes = 100'000;
   StartServer();

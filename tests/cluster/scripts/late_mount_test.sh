@@ -1,6 +1,7 @@
 #!/bin/bash
 # Starts a node before the volume of its archive is mounted, and mounts it between two writes. A symbolic
 # link stands for the mount point. The archive is encrypted, so each place has its own data key.
+# The last part starts a copy of a sharded cluster.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 # shellcheck source=scripts/lib/cluster.sh
@@ -36,14 +37,18 @@ restores_key() {  # PLACE KEY
     "$beach" --db "$work/restored" get "$2"
 }
 
-# Restarts node 1 on the bare mount point, and mounts the volume once it has archived writes there.
+reports() { redis-cli -p "$first_port" BEACH.STATS JSON | grep "$1"; }
+
+# Restarts node 1 on the bare mount point, and mounts the volume once it has refused to archive there.
 mount_late() {  # MODE
   stop_node 1
   point_to bare
   start 1 "$1" mount
-  write_until verify bare
-  await has_no_lag
+  write_until reports 'mount the volume'
+  [ "$1" = off ] || exits 1 'stopped archiving' beach_at 1 cluster status
   point_to volume
+  await has_no_lag
+  [ -z "$(ls -A "$cluster_dir/bare")" ] || fail "the node has written to the bare mount point"
 }
 
 prepare() {  # NAME
@@ -60,6 +65,17 @@ write_until verify volume
 mount_late off
 exits 0 OK redis-cli -p "$first_port" SET last write
 write_until restores_key volume last
+
+step "a standalone server that has no record of its archive, as after an upgrade"
+stop_node 1
+rm "$cluster_dir/node1/ARCHIVE"
+point_to bare
+start 1 off mount
+write_until verify bare
+await has_no_lag
+point_to volume
+exits 0 OK redis-cli -p "$first_port" SET later write
+write_until restores_key volume later
 exits 0 . grep 'no longer has the last segment' "$cluster_dir/node1.log"
 stop_node 1
 exits 0 'all is well' verify volume
@@ -77,7 +93,23 @@ mount_late join
 seq -f $'last%03g\twrite' 100 > "$work/records.tsv"
 exits 0 'loaded 100' beach_at 1 load "$work/records.tsv"
 await has_no_lag
-exits 1 '' grep 'no longer has the last segment' "$cluster_dir"/node[23].log
+exits 1 '' grep 'no longer has the last segment' "$cluster_dir"/node[123].log
+for node in 1 2 3; do stop_node "$node"; done
+
+step "a copy of that cluster"
+objects() { find "$cluster_dir/volume" -type f | sort; }
+before=$(objects)
+for node in 1 2 3; do
+  mv "$cluster_dir/node$node" "$cluster_dir/original$node"
+  cp -a "$cluster_dir/original$node" "$cluster_dir/node$node"
+  start "$node" join volume
+done
+write_until reports 'is a copy'
+exits 1 'stopped archiving' beach_at 1 cluster status
+[ "$(objects)" = "$before" ] || fail "the copy has changed the archive"
+await beach_at 2 backup base
+exits 0 . beach_at 1 cluster status --wait 90 --voters 3
+await has_no_lag
 for node in 1 2 3; do stop_node "$node"; done
 exits 0 'all is well' verify volume
 exits 0 restored "$beach" backup restore "$cluster_dir/volume/archive" "$work/final/node1"

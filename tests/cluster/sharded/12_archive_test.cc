@@ -314,7 +314,7 @@ TEST(ShardedArchiveTest, OnlyTimeThatHasPassedExpiresBasesAndParents) {
       EXPECT_EQ(log.bases.at(0).number, 1u) << "log " << log.description.id.log;
     sim.ExpectMarks();
 
-    for (int i = 0; i < 3; ++i) sim.ServiceOf(i).settings.archive_keep = 10 * kSecond;
+    sim.ShardOf(0).archive->SetKeep(10 * kSecond);
     sim.WaitUntil("the root's log has expired", [&] { return !has_root(); });
   });
 }

@@ -83,6 +83,21 @@ TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestore
   EXPECT_TRUE(TargetHolds(model.state()));
 }
 
+TEST_F(BeachArchiveTest, TheListEndsARangeBeforeAMissingSegment) {
+  model.Wait(5);
+  model.CommitAndUpload(3);
+  const std::uint64_t last_ms = model.now_ms();
+  const std::string lost = archive::SegmentName(model.id(), model.position());
+  model.Wait(5);
+  model.CommitAndUpload(3);
+  model.CommitAndUpload(3);
+  ASSERT_TRUE(store->Delete(lost).ok());
+  const ProgramResult listed = Backup("list");
+  EXPECT_EQ(listed.exit_code, 1);
+  EXPECT_THAT(listed.out, HasSubstr("damaged: " + lost));
+  EXPECT_EQ(JsonOf("list")["logs"][0]["ranges"][0]["to_ms"], last_ms - 1);
+}
+
 TEST_F(BeachArchiveTest, ChangesAndHistoryLeadToTheMomentBeforeAFlush) {
   model.Commit(10);
   model.CommitLastingKey();

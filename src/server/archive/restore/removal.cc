@@ -188,6 +188,10 @@ Result<Removal> RemoveTimeline(objects::ObjectStore& store, std::span<const LogS
   }
   ObjectRemover remover(store, options);
   for (const LogId id : ids) RETURN_IF_ERROR(remover.RemoveRecords(id, UINT64_MAX));
+  RETURN_IF_ERROR(remover.RemoveFrom(std::string(kKeepFolder), [&](const std::string& name) {
+    const std::optional<KeepEntry> entry = ParseKeepName(name);
+    return entry && entry->timeline == timeline;
+  }));
   for (const LogId id : ids) RETURN_IF_ERROR(remover.RemoveObjects(id));
   return remover.removal();
 }

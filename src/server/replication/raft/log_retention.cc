@@ -56,7 +56,13 @@ std::uint64_t LogRetention::IndexNeededByArchive() const {
   // Beyond the limit the newest entries stay, because another node may have archived the others.
   const std::uint64_t low =
       std::max<std::uint64_t>(shared.archived_index, log.base().index + 1) - 1;
-  return FirstIndexWithin(low, limit);
+  // The replicas of a sharded node are too many for each to follow the option memory.
+  const std::uint64_t entries_max =
+      std::max(kArchiveEntriesMin, context_.shard.number == kRootShard
+                                       ? context_.service.settings.memory / kEntryMemoryBytes
+                                       : 0);
+  return FirstIndexWithin(std::max(low, log.last_index() - std::min(log.last_index(), entries_max)),
+                          limit);
 }
 
 void LogRetention::Sweep(std::optional<std::uint64_t> held_index) {

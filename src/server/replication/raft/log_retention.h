@@ -26,6 +26,10 @@ class LogRetention {
   static constexpr std::uint64_t kLiveFactor = 8;
   // Each entry counts with at least this size, which bounds the memory for the outline of the log.
   static constexpr std::uint64_t kEntryBytesMin = 512;
+  // An entry needs about this much memory. For the archive, the entries may take as much as the
+  // option memory, and their limit is never below kArchiveEntriesMin.
+  static constexpr std::uint64_t kEntryMemoryBytes = 64;
+  static constexpr std::uint64_t kArchiveEntriesMin = 2u << 20;
 
   LogRetention(const NodeContext& context, RaftGroup& group, const PeerTable& peers,
                TaskThread& housekeeping)

@@ -1,0 +1,190 @@
+#include "archive/binding.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/node_file.h"
+#include "base/hash.h"
+#include "base/try.h"
+#include "server_base/archive_view.h"
+#include "server_base/data_directory.h"
+
+namespace beachdb::archive {
+namespace {
+
+constexpr NodeFile kBindingFile{kBindingFileName, "beachdb-archive-use "};
+constexpr std::string_view kWriterClaim = "archive-writer";
+constexpr std::string_view kCopyClaim = "archive-copy";
+
+// Returns whether the archive has one of the two timelines. Other objects than a description or a
+// base prove nothing, because an upload may have been running while the volume was unmounted.
+Result<bool> HasEitherTimeline(const LogCatalog& own, std::uint64_t earlier) {
+  ASSIGN_OR_RETURN(const std::vector<LogId> logs, ListLogs(own.store()));
+  if (std::ranges::any_of(logs, [&](LogId log) {
+        return log.timeline == own.log().timeline || log.timeline == earlier;
+      }))
+    return true;
+  ASSIGN_OR_RETURN(const BaseNumbers bases, own.ListBases());
+  return !bases.usable.empty();
+}
+
+}  // namespace
+
+std::string EncodeBindingRecord(const BindingRecord& record) {
+  return kBindingFile.Encode(
+      {record.place, record.timeline, record.inode, record.was_copied ? 1u : 0u});
+}
+
+std::optional<BindingRecord> DecodeBindingRecord(std::string_view line) {
+  const auto numbers = kBindingFile.Decode(line, 4);
+  if (!numbers) return std::nullopt;
+  return BindingRecord{(*numbers)[0], (*numbers)[1], (*numbers)[2], (*numbers)[3] != 0};
+}
+
+ArchiveBinding::ArchiveBinding(FileSystem& fs, std::string directory, ClusterReader cluster,
+                               const Logger& logger)
+    : fs_(fs), directory_(std::move(directory)), cluster_(std::move(cluster)), logger_(logger) {}
+
+Status ArchiveBinding::Open(std::string_view url) {
+  State opened{.is_open = true, .place = Hash64(url)};
+  ASSIGN_OR_RETURN(const std::optional<std::string> line, kBindingFile.Read(fs_, directory_));
+  if (line) opened.record = DecodeBindingRecord(*line);
+  if (line && !opened.record) logger_.Warning(kBindingFile.DamageText(directory_));
+  if (opened.record) {
+    ASSIGN_OR_RETURN(const std::uint64_t inode, fs_.InodeOf(kBindingFile.PathIn(directory_)));
+    opened.is_moved = inode != opened.record->inode;
+    opened.record->was_copied = opened.record->was_copied || opened.is_moved;
+  }
+  MutexLock lock(mu_);
+  state_ = opened;
+  return OkStatus();
+}
+
+ArchiveBinding::State ArchiveBinding::state() const {
+  MutexLock lock(mu_);
+  return state_;
+}
+
+bool ArchiveBinding::is_ready() const {
+  const State now = state();
+  if (!now.is_open) return false;
+  if (now.record || now.admitted != 0 || !cluster_) return true;
+  const std::shared_ptr<const cluster::ClusterStatus> status = cluster_();
+  return std::ranges::any_of(status->members, [&](const cluster::MemberStatus& one) {
+    return one.member.id == status->leader && one.report;
+  });
+}
+
+ArchiveBinding::Peers ArchiveBinding::AskPeers(std::uint64_t place) const {
+  Peers peers;
+  if (!cluster_) return peers;
+  const std::shared_ptr<const cluster::ClusterStatus> status = cluster_();
+  for (const cluster::MemberStatus& one : status->members) {
+    if (!one.live || one.member.id == status->self) continue;
+    peers.one_writes = peers.one_writes || ClaimOf(one, kWriterClaim) == place;
+    peers.one_is_copy = peers.one_is_copy || ClaimOf(one, kCopyClaim);
+  }
+  return peers;
+}
+
+Status ArchiveBinding::Check(const LogCatalog& catalog, bool is_directory) {
+  State now = state();
+  const Peers peers = AskPeers(now.place);
+  if (!now.record && peers.one_is_copy && !peers.one_writes) {
+    // The node remembers this, because it may outlast the copied members.
+    Store({.timeline = catalog.log().timeline, .was_copied = true});
+    now = state();
+  }
+  // A copy of a standalone server starts a timeline of its own.
+  const bool is_copy = cluster_ && now.is_copy() && !peers.one_writes;
+  const bool must_exist = is_directory && (now.is_same_place() || peers.one_writes);
+  if (now.is_overridden || (!is_copy && !must_exist)) return OkStatus();
+
+  const std::uint64_t timeline = now.record ? now.record->timeline : catalog.log().timeline;
+  const Result<bool> exists = HasEitherTimeline(catalog, timeline);
+  if (exists.ok() && (*exists ? !is_copy : !must_exist)) return OkStatus();
+  // A bucket that does not answer shows nothing, but a directory has then lost its volume.
+  if (!exists.ok() && !is_directory) return exists.error();
+  if (MutexLock lock(mu_); !state_.is_overridden) state_.is_stopped = true;
+  RETURN_IF_ERROR(exists);
+  if (*exists) {
+    return Error(
+        Code::kBusy,
+        fmt::format("{} is a copy, or belongs to a copied cluster, and {} is the archive of the "
+                    "original: give a test copy another prefix or no archive; if this cluster "
+                    "replaces the original, run `beach backup base` to continue that archive",
+                    directory_, catalog.store().url()));
+  }
+  return Error(Code::kIoError,
+               fmt::format("{} lacks the timeline {}, which was archived there: mount the volume "
+                           "of the archive; if its files are lost, run `beach backup base` to "
+                           "start a new archive in that directory",
+                           catalog.store().url(), TimelineText(timeline)));
+}
+
+Status ArchiveBinding::Admit(const LogCatalog& catalog, bool is_directory) {
+  RETURN_IF_ERROR(Check(catalog, is_directory));
+  MutexLock lock(mu_);
+  state_.is_stopped = false;
+  state_.admitted = catalog.log().timeline;
+  return OkStatus();
+}
+
+void ArchiveBinding::Confirm(std::uint64_t timeline) {
+  const State now = state();
+  Store({.place = now.place,
+         .timeline = timeline,
+         .was_copied = now.record && now.record->was_copied});
+  MutexLock lock(mu_);
+  state_.is_confirmed = true;
+  state_.is_overridden = false;
+}
+
+void ArchiveBinding::Override() {
+  MutexLock lock(mu_);
+  if (state_.is_stopped) state_.is_overridden = true;
+}
+
+void ArchiveBinding::Store(BindingRecord record) {
+  MutexLock file_lock(file_mu_);
+  const State now = state();
+  if (now.record) record.inode = now.record->inode;
+  if (now.record == record && !now.is_moved) return;
+  if (const Status written = WriteFile(record); !written.ok()) {
+    logger_.Warning(
+        "the next start cannot notice a missing archive or a copied directory, because this server "
+        "cannot record its archive: " +
+        written.error().message());
+  }
+  MutexLock lock(mu_);
+  state_.record = record;
+  state_.is_moved = false;
+}
+
+Status ArchiveBinding::WriteFile(BindingRecord record) const {
+  // The temporary file keeps its inode when it is renamed.
+  RETURN_IF_ERROR(ReserveReplacement(fs_, directory_, kBindingFileName, 1));
+  ASSIGN_OR_RETURN(record.inode, fs_.InodeOf(kBindingFile.PathIn(directory_) + ".new"));
+  return kBindingFile.Write(fs_, directory_, EncodeBindingRecord(record));
+}
+
+bool ArchiveBinding::is_stopped() const { return state().is_stopped; }
+
+std::uint64_t ArchiveBinding::WritableTimeline() const {
+  const State now = state();
+  if (now.is_stopped || now.is_overridden) return 0;
+  if (now.is_confirmed) return now.record->timeline;
+  // A sharded node without replicas registers no log.
+  return AskPeers(now.place).one_writes ? now.admitted : 0;
+}
+
+void ArchiveBinding::AddClaims(std::vector<std::string>& claims) const {
+  const State now = state();
+  if (now.is_stopped) claims.emplace_back(kArchiveStoppedClaim);
+  if (now.is_copy()) claims.push_back(Claim(kCopyClaim, 1));
+  if (now.is_confirmed && !now.is_stopped) claims.push_back(Claim(kWriterClaim, now.place));
+}
+
+}  // namespace beachdb::archive

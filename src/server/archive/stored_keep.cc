@@ -1,0 +1,224 @@
+#include "archive/stored_keep.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "archive/catalog.h"
+#include "archive/node_file.h"
+#include "base/try.h"
+
+namespace beachdb::archive {
+namespace {
+
+constexpr NodeFile kKeepFile{"ARCHIVE_KEEP", "beachdb-archive-keep "};
+constexpr std::string_view kKeepFlagClaim = "archive-keep-flag";
+constexpr std::string_view kKeepEntryClaim = "archive-keep-entry";
+// A value that only fills a gap has this number, so that it loses against any concurrent change.
+constexpr std::uint64_t kFirstKeepNumber = 1;
+// The clocks of two nodes may differ by this much without changing the order of their changes.
+constexpr std::uint64_t kKeepClockErrorMs = 60'000;
+
+}  // namespace
+
+StoredKeep::StoredKeep(Environment& environment, const Logger& logger, Options options)
+    : environment_(environment),
+      logger_(logger),
+      directory_(std::move(options.directory)),
+      default_nanos_(options.default_nanos),
+      cluster_(std::move(options.cluster)),
+      flag_(options.flag.value_or(0)) {}
+
+Status StoredKeep::Open() {
+  ASSIGN_OR_RETURN(const std::optional<std::string> line,
+                   kKeepFile.Read(environment_.file_system(), directory_));
+  const auto numbers = line ? kKeepFile.Decode(*line, 3) : std::nullopt;
+  if (line && !numbers) logger_.Warning(kKeepFile.DamageText(directory_));
+  {
+    MutexLock file_lock(file_mu_);
+    if (numbers) saved_ = Memory{(*numbers)[0], (*numbers)[1], (*numbers)[2]};
+    MutexLock lock(mu_);
+    // Without a memory, the flag counts as unchanged.
+    memory_ = saved_.value_or(Memory{.flag = flag_});
+    is_open_ = true;
+    if (!cluster_) ApplyFlag({});
+  }
+  Save();
+  return OkStatus();
+}
+
+void StoredKeep::Set(std::uint64_t nanos) {
+  {
+    MutexLock lock(mu_);
+    // This also replaces an earlier change of the flag that has not applied yet.
+    memory_ = {.flag = flag_, .nanos = nanos, .set_ms = NowMs()};
+  }
+  Save();
+}
+
+void StoredKeep::SetFlag(std::optional<std::uint64_t> flag) {
+  {
+    MutexLock lock(mu_);
+    if (std::exchange(flag_, flag.value_or(0)) == flag.value_or(0)) return;
+    read_timeline_ = 0;
+    if (!cluster_) ApplyFlag({});
+  }
+  Save();
+}
+
+void StoredKeep::Save() {
+  MutexLock file_lock(file_mu_);
+  Memory memory;
+  {
+    MutexLock lock(mu_);
+    memory = memory_;
+  }
+  if (saved_ == memory) return;
+  const Status written =
+      kKeepFile.Write(environment_.file_system(), directory_,
+                      kKeepFile.Encode({memory.flag, memory.nanos, memory.set_ms}));
+  if (written.ok()) saved_ = memory;
+  if (!std::exchange(save_fails_, !written.ok()) && !written.ok())
+    logger_.Warning("cannot remember archive-keep yet: " + written.error().message());
+}
+
+Result<StoredKeep::Stored> StoredKeep::Read(objects::ObjectStore& store, std::uint64_t timeline) {
+  std::map<std::uint64_t, KeepEntry> newest;  // by timeline
+  ObjectLister lister(store, std::string(kKeepFolder));
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
+    if (!object) break;
+    if (const std::optional<KeepEntry> entry = ParseKeepName(object->name))
+      newest[entry->timeline] = std::max(newest[entry->timeline], *entry);
+  }
+  Stored stored;
+  for (const auto& [id, entry] : newest) {
+    if (id == timeline) stored.own = entry;
+    if (id != timeline) stored.inherited_nanos = std::max(stored.inherited_nanos, entry.nanos);
+  }
+  return stored;
+}
+
+StoredKeep::Peers StoredKeep::AskPeers() const {
+  Peers peers;
+  if (!cluster_) return peers;
+  const std::shared_ptr<const cluster::ClusterStatus> status = cluster_();
+  for (const cluster::MemberStatus& one : status->members) {
+    if (one.member.id == status->self) continue;
+    peers.newest_entry = std::max(peers.newest_entry, ClaimOf(one, kKeepEntryClaim).value_or(0));
+    if (!one.member.voter) continue;
+    const std::optional<std::uint64_t> flag = ClaimOf(one, kKeepFlagClaim);
+    peers.has_all_flags = peers.has_all_flags && flag;
+    if (!flag) continue;
+    peers.shortest_flag = std::min(peers.shortest_flag, *flag);
+    peers.longest_flag = std::max(peers.longest_flag, *flag);
+  }
+  return peers;
+}
+
+bool StoredKeep::AllVotersHaveFlag(const Peers& peers) const {
+  return peers.has_all_flags && peers.shortest_flag >= Configured() &&
+         peers.longest_flag <= Configured();
+}
+
+bool StoredKeep::Overrides(const Stored& stored) const {
+  if (memory_.set_ms == 0) return false;
+  // A change that this node could not store for a while must not shorten a later one.
+  return !cluster_ || !stored.own || memory_.nanos >= stored.own->nanos ||
+         stored.own->number <= memory_.set_ms + kKeepClockErrorMs;
+}
+
+std::uint64_t StoredKeep::Resolve(const Stored& stored) const {
+  if (stored.own && !Overrides(stored)) return stored.own->nanos;
+  return memory_.nanos != 0 ? memory_.nanos : stored.inherited_nanos;
+}
+
+void StoredKeep::ApplyFlag(const Peers& peers) {
+  if (flag_ == memory_.flag) return;
+  const bool is_removed = flag_ == 0;
+  if (is_removed && memory_.nanos == 0) return;
+  const bool shortens = Configured() < memory_.nanos;
+  if (shortens && !is_removed && !AllVotersHaveFlag(peers)) return;
+  memory_.flag = flag_;
+  if (shortens && is_removed) return;
+  memory_.nanos = Configured();
+  memory_.set_ms = NowMs();
+}
+
+Status StoredKeep::Step(objects::ObjectStore& store, std::uint64_t timeline) {
+  const Peers peers = AskPeers();
+  bool is_due = false;
+  {
+    MutexLock lock(mu_);
+    is_due = timeline != read_timeline_ || memory_.set_ms != 0 ||
+             peers.newest_entry > std::max(entry_number_, peers_entry_) ||
+             (memory_.nanos == 0 && peers.has_all_flags) ||
+             (flag_ != memory_.flag && AllVotersHaveFlag(peers));
+    // A change during the exchange makes another one due.
+    if (is_due) read_timeline_ = timeline;
+  }
+  Status exchanged = is_due && timeline != 0 ? Exchange(store, timeline, peers) : OkStatus();
+  if (!exchanged.ok()) {
+    MutexLock lock(mu_);
+    read_timeline_ = 0;
+  }
+  Save();
+  return exchanged;
+}
+
+Status StoredKeep::Exchange(objects::ObjectStore& store, std::uint64_t timeline,
+                            const Peers& peers) {
+  ASSIGN_OR_RETURN(const Stored stored, Read(store, timeline));
+  KeepEntry entry = stored.own.value_or(KeepEntry{timeline, kFirstKeepNumber, 0});
+  Memory wanted;
+  {
+    MutexLock lock(mu_);
+    peers_entry_ = peers.newest_entry;
+    memory_.nanos = Resolve(stored);
+    if (stored.own && memory_.nanos == stored.own->nanos) memory_.set_ms = 0;
+    if (memory_.nanos == 0) {
+      // During an upgrade, the nodes of the older release still keep what their own flags say.
+      if (!peers.has_all_flags) return OkStatus();
+      memory_.nanos = std::max(Configured(), peers.longest_flag);
+    }
+    ApplyFlag(peers);
+    wanted = memory_;
+  }
+  if (std::exchange(entry.nanos, wanted.nanos) != wanted.nanos) {
+    if (wanted.set_ms != 0) entry.number = std::max(entry.number + 1, wanted.set_ms);
+    RETURN_IF_ERROR(store.Create(KeepName(entry), {}));
+  }
+  MutexLock lock(mu_);
+  entry_number_ = entry.number;
+  if (memory_ == wanted) memory_.set_ms = 0;
+  return OkStatus();
+}
+
+Result<std::uint64_t> StoredKeep::ReadForPruning(objects::ObjectStore& store,
+                                                 std::uint64_t timeline) {
+  ASSIGN_OR_RETURN(const Stored stored, Read(store, timeline));
+  const Peers peers = AskPeers();
+  MutexLock lock(mu_);
+  const std::uint64_t nanos = Resolve(stored);
+  if (nanos == 0) return std::max(Configured(), peers.longest_flag);
+  if (!stored.own || nanos != memory_.nanos) read_timeline_ = 0;
+  // Step may not have applied a longer flag yet.
+  return flag_ != memory_.flag ? std::max(nanos, Configured()) : nanos;
+}
+
+KeepStatus StoredKeep::status() const {
+  MutexLock lock(mu_);
+  return {.in_force = memory_.nanos != 0 ? memory_.nanos : Configured(),
+          .configured = Configured(),
+          .is_unstored = memory_.set_ms != 0,
+          .awaits_voters = flag_ != 0 && flag_ != memory_.flag && flag_ < memory_.nanos};
+}
+
+void StoredKeep::AddClaims(std::vector<std::string>& claims) const {
+  MutexLock lock(mu_);
+  if (!is_open_) return;
+  claims.push_back(Claim(kKeepFlagClaim, Configured()));
+  claims.push_back(Claim(kKeepEntryClaim, entry_number_));
+}
+
+}  // namespace beachdb::archive

@@ -1,0 +1,202 @@
+// Tests servers whose archive is not mounted, and clusters that run from copies.
+#include "archive/binding.h"
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "objects/forwarding_store.h"
+#include "reports/metric_export.h"
+#include "tests/cluster/archive/archive_sim.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+
+namespace beachdb::cluster_test::binding_test {
+namespace {
+
+class NamedStore final : public objects::ForwardingStore {
+ public:
+  NamedStore(std::unique_ptr<ObjectStore> store, std::string address)
+      : ForwardingStore(std::move(store)), address_(std::move(address)) {}
+  std::string url() const override { return address_; }
+
+ private:
+  const std::string address_;
+};
+
+// The archive is a directory. A node that starts while it is in `elsewhere` sees `other` there.
+struct ArchiveBindingTest : ArchiveSim {
+  ArchiveBindingTest() {
+    settings.archive = "/mnt/archive";
+    open_store = [this](int i) -> Result<std::unique_ptr<objects::ObjectStore>> {
+      auto store = std::make_unique<SimStore>(elsewhere.contains(i) ? other : bucket, machine(i));
+      return std::unique_ptr<objects::ObjectStore>(
+          std::make_unique<NamedStore>(std::move(store), node(i).settings.archive));
+    };
+  }
+
+  // Stops a node, and makes its directory look like a copy. The simulated disk has no inodes.
+  void Copy(int i) {
+    Stop(i);
+    FileSystem& fs = machine(i).file_system();
+    archive::BindingRecord record = *archive::DecodeBindingRecord(*fs.ReadFile("/db/ARCHIVE", 256));
+    ++record.inode;
+    ASSERT_TRUE(fs.WriteFileSynced("/db/ARCHIVE", archive::EncodeBindingRecord(record)).ok());
+  }
+  void StartCopiedCluster() {
+    StartCluster();
+    WriteSteps(Leader(), 3);
+    for (int i = 0; i < 3; ++i) Copy(i);
+    original = bucket.Objects();
+    for (int i = 0; i < 3; ++i) Start(i);
+    AwaitVoters(3);
+  }
+  bool IsHealthy(int i) { return Ask(i, "BEACH.CLUSTER STATUS").starts_with("\"Healthy"); }
+  void AwaitHealthy() {
+    for (int i = 0; i < size(); ++i)
+      WaitUntil("the cluster is healthy", [&] { return !IsRunning(i) || IsHealthy(i); });
+  }
+
+  SimBucket other;
+  std::set<int> elsewhere;
+  std::map<std::string, std::string> original;
+};
+
+#define BINDING_TEST(name)              \
+  struct name : ArchiveBindingTest {    \
+    void Body();                        \
+  };                                    \
+  TEST(BindingTest, name) {             \
+    name test;                          \
+    test.Run([&test] { test.Body(); }); \
+  }                                     \
+  void name::Body()
+
+BINDING_TEST(AServerWithoutItsVolumeWritesNothingAndLaterLeavesNoGap) {
+  StartServer();
+  WriteSteps(0, 3);
+  CutPower(0);
+  elsewhere = {0};
+  for (int start = 0; start < 2; ++start) {
+    Restart(0);
+    WriteSteps(0, 10);
+    Pass(10'000);
+    EXPECT_THAT(service::StatusJson(ServiceOf(0)),
+                testing::AllOf(HasSubstr(R"("messages":["the archive cannot)"),
+                               HasSubstr("mount the volume")));
+    EXPECT_NE(ArchiveOf(0).oldest_unarchived_ms, 0u);
+  }
+  EXPECT_THAT(other.Names(), testing::IsEmpty());
+  elsewhere.clear();
+  Restart(0);
+  AwaitArchived(0);
+  ExpectOneTimeline(1);
+}
+
+BINDING_TEST(AnEmptiedDirectoryWaitsForABaseThatIsRequestedAfterTheLoss) {
+  StartServer();
+  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE"), "OK");
+  WaitUntil("the base exists", [&] { return ArchiveOf(0).bases == 2; });
+  for (const std::string& name : bucket.Names()) bucket.Remove(name);
+  WriteSteps(0, 3);
+  Pass(70'000);
+  EXPECT_TRUE(ArchiveOf(0).is_stopped);
+  EXPECT_THAT(bucket.Names(), testing::IsEmpty());
+  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE"), "OK");
+  AwaitArchived(0);
+  EXPECT_EQ(RestoredSteps(), last_step());
+}
+
+BINDING_TEST(AnotherAddressStartsANewArchive) {
+  StartServer();
+  elsewhere = {0};
+  node(0).settings.archive = "/mnt/new";
+  Restart(0);
+  AwaitRestorable(0);
+}
+
+BINDING_TEST(OldAndNewNodesWithoutTheVolumeMakeTheClusterUnhealthy) {
+  StartCluster();
+  elsewhere = {1, 3};
+  Restart(1);
+  Start(AddNode());
+  AwaitVoters(4);
+  TransferTo(*this, 3);
+  WriteSteps(3, 5);
+  Pass(30'000);
+  EXPECT_THAT(other.Names(), testing::IsEmpty());
+  EXPECT_EQ(RestoredSteps(), last_step()) << "a node with the volume takes over";
+  for (int i = 0; i < 4; ++i) EXPECT_FALSE(IsHealthy(i)) << i;
+  elsewhere.clear();
+  for (const int i : {1, 3}) Restart(i);
+  AwaitHealthy();
+}
+
+BINDING_TEST(ACopiedClusterAndItsNewNodesWriteNothingUntilABaseIsRequested) {
+  StartCopiedCluster();
+  Start(AddNode());
+  AwaitVoters(4);
+  Restart(3);
+  AwaitVoters(4);
+  TransferTo(*this, 3);
+  ASSERT_EQ(Ask(3, "CONFIG SET archive-keep 1h"), "OK");
+  WriteSteps(3, 5);
+  Pass(30'000);
+  EXPECT_TRUE(bucket.Objects() == original);
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"),
+              testing::AllOf(StartsWith("\"Not healthy"), HasSubstr("beach backup base")));
+
+  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE"), "OK");
+  AwaitHealthy();
+  for (int i = 0; i < 4; ++i) Stop(i);
+  for (int i = 0; i < 4; ++i) Start(i);
+  AwaitVoters(4);
+  AwaitArchived(Leader());
+  EXPECT_EQ(RestoredSteps(), last_step());
+}
+
+BINDING_TEST(ACopiedClusterMayUseAnotherPrefixButMayNotReturn) {
+  StartCopiedCluster();
+  const auto restart_with = [this](const char* address, std::set<int> away) {
+    for (int i = 0; i < 3; ++i) Stop(i);
+    elsewhere = std::move(away);
+    for (int i = 0; i < 3; ++i) {
+      node(i).settings.archive = address;
+      Start(i);
+    }
+    AwaitVoters(3);
+    WriteSteps(Leader(), 3);
+  };
+  restart_with("/mnt/staging", {0, 1, 2});
+  AwaitRestorable(Leader());
+  AwaitHealthy();
+  restart_with("/mnt/archive", {});
+  Pass(30'000);
+  EXPECT_TRUE(bucket.Objects() == original);
+}
+
+BINDING_TEST(NodesThatMoveOneByOneOrWereUpgradedNeedNoOperator) {
+  StartCluster();
+  for (int i = 0; i < 3; ++i) {
+    Copy(i);
+    Start(i);
+    AwaitVoters(3);
+    WaitUntil("the node knows the archive", [&] { return ArchiveOf(i).position != 0; });
+    AwaitHealthy();
+    WriteSteps(Leader(), 3);
+  }
+  for (int i = 0; i < 3; ++i) {
+    Stop(i);
+    ASSERT_TRUE(machine(i).file_system().RemoveFile("/db/ARCHIVE").ok());
+  }
+  for (int i = 0; i < 3; ++i) Start(i);
+  AwaitVoters(3);
+  AwaitArchived(Leader());
+  ExpectOneTimeline(1);
+}
+
+#undef BINDING_TEST
+
+}  // namespace
+}  // namespace beachdb::cluster_test::binding_test

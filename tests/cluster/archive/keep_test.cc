@@ -1,0 +1,128 @@
+// Tests that the archive stores archive-keep, and how the flags of the nodes change it.
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "archive/names.h"
+#include "tests/cluster/archive/archive_sim.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+
+namespace beachdb::cluster_test::keep_test {
+namespace {
+
+constexpr std::uint64_t kDayNanos = 86'400 * kSecond;
+
+// Gives a node the flag, or none, and restarts it.
+void RestartWith(ArchiveSim& sim, int i, std::optional<std::uint64_t> days) {
+  sim.node(i).settings.archive_keep = days.value_or(7) * kDayNanos;
+  sim.Restart(i);
+  if (sim.size() > 1) sim.AwaitVoters(sim.size());
+}
+
+// Expects that all running nodes settle on a value.
+void ExpectKeep(ArchiveSim& sim, const std::string& value) {
+  sim.Pass(7000);
+  for (int i = 0; i < sim.size(); ++i) {
+    if (!sim.IsRunning(i)) continue;
+    EXPECT_THAT(sim.Ask(i, "CONFIG GET archive-keep"), HasSubstr('"' + value + '"')) << i;
+  }
+}
+
+ARCHIVE_TEST(StoredKeepTest, OnlyAChangedFlagActsLikeConfigSet) {
+  settings.archive_keep = 30 * kDayNanos;
+  StartServer();
+  ASSERT_EQ(Ask(0, "CONFIG SET archive-keep 90d"), "OK");
+  RestartWith(*this, 0, 30);
+  ExpectKeep(*this, "90d");
+  EXPECT_THAT(Ask(0, "BEACH.STATS"), HasSubstr("archive-keep is 90d as stored"));
+  EXPECT_THAT(node(0).logged, HasSubstr("archive-keep is 90d as stored"));
+  RestartWith(*this, 0, 20);
+  ExpectKeep(*this, "20d");
+  EXPECT_EQ(ArchiveOf(0).keep_notice, "");
+  RestartWith(*this, 0, std::nullopt);
+  ExpectKeep(*this, "20d");
+  RestartWith(*this, 0, 2);
+  ExpectKeep(*this, "2d");
+  RestartWith(*this, 0, std::nullopt);
+  ExpectKeep(*this, "7d");
+}
+
+ARCHIVE_TEST(StoredKeepTest, AChangeDuringAnOutageSurvivesAPowerCutAndThenARestore) {
+  StartServer();
+  WriteSteps(0, 2);
+  bucket.SetOutage(StoreOutage::kHangs);
+  ASSERT_EQ(Ask(0, "CONFIG SET archive-keep 90d"), "OK");
+  CutPower(0);
+  Start(0);
+  ExpectKeep(*this, "90d");
+  bucket.SetOutage(StoreOutage::kNone);
+  Pass(120'000);
+
+  Wipe(0);
+  node(0).settings.cluster = service::kClusterOff;
+  machine(0).Boot();
+  ASSERT_EQ(RestoreTo(machine(0), {}).ToString(), "ok");
+  RestartWith(*this, 0, 3);
+  ExpectKeep(*this, "90d");
+}
+
+ARCHIVE_TEST(StoredKeepTest, PruningReadsTheStoredValue) {
+  settings.archive_base_interval = 2 * kSecond;
+  settings.archive_keep = 10 * kSecond;
+  StartServer();
+  Pass(2000);
+  // Another node has stored this, and its reports do not arrive.
+  bucket.Put(archive::KeepName({ArchiveOf(0).timeline, 2, kDayNanos}), "");
+  WriteSteps(0, 200);
+  EXPECT_EQ(Survey().at(0).bases.at(0).number, 1u);
+  ExpectKeep(*this, "1d");
+  ShardOf(0).archive->SetKeep(5 * kSecond);
+  WaitUntil("a base has expired", [&] { return Survey().at(0).bases.at(0).number > 1; });
+}
+
+ARCHIVE_TEST(StoredKeepTest, AClusterShortensItsHistoryOnlyWhenAllVotersHaveTheFlag) {
+  StartCluster();
+  ASSERT_EQ(Ask(Follower(), "CONFIG SET archive-keep 30d"), "OK");
+  ExpectKeep(*this, "30d");
+  RestartWith(*this, 0, 90);
+  ExpectKeep(*this, "90d");
+  for (const int i : {0, 1}) RestartWith(*this, i, 10);
+  ExpectKeep(*this, "90d");
+  EXPECT_THAT(ArchiveOf(0).keep_notice, HasSubstr("once all voters have it"));
+  RestartWith(*this, 2, 10);
+  ExpectKeep(*this, "10d");
+
+  const int joined = AddNode();
+  node(joined).settings.archive_keep = kDayNanos;
+  Start(joined);
+  AwaitVoters(4);
+  ExpectKeep(*this, "10d");
+}
+
+ARCHIVE_TEST(StoredKeepTest, AnUpgradedClusterStoresTheLongestFlagOfItsVoters) {
+  StartCluster();
+  for (int i = 0; i < 3; ++i) {
+    Stop(i);
+    ASSERT_TRUE(machine(i).file_system().RemoveFile("/db/ARCHIVE_KEEP").ok());
+  }
+  for (const std::string& name : bucket.Names("keep/")) bucket.Remove(name);
+  node(2).settings.archive_keep = 90 * kDayNanos;
+  for (const int i : {0, 1}) Start(i);
+  Pass(10'000);
+  Start(2);
+  ExpectKeep(*this, "90d");
+}
+
+ARCHIVE_TEST(StoredKeepTest, ADelayedChangeDoesNotShortenALaterOne) {
+  StartCluster();
+  without_store = {1};
+  ASSERT_EQ(Ask(1, "CONFIG SET archive-keep 1d"), "OK");
+  Pass(70'000);
+  ASSERT_EQ(Ask(2, "CONFIG SET archive-keep 90d"), "OK");
+  Pass(2000);
+  without_store.clear();
+  ExpectKeep(*this, "90d");
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test::keep_test
