@@ -88,6 +88,8 @@ restore:
   id: 0
   # The timeline's ID, which is needed if several timelines fit.
   timeline: ""
+  # Restores what is there although the archive lacks writes, as `beach backup restore --force` does.
+  force: false
   # The number of pods that each restore a part of a sharded state. Use `replicas`, or the number of shards
   # if that is lower. Several parts need `timeline` or a position.
   parts: 1

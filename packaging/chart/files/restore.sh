@@ -81,6 +81,7 @@ set -- "$RESTORE_URL" "$unfinished"
 [ -z "$RESTORE_AT" ] || set -- "$@" --at "$RESTORE_AT"
 [ -z "$RESTORE_ID" ] || set -- "$@" --id "$RESTORE_ID"
 [ -z "$RESTORE_TIMELINE" ] || set -- "$@" --timeline "$RESTORE_TIMELINE"
+[ -z "${RESTORE_FORCE-}" ] || set -- "$@" --force
 [ "$RESTORE_PARTS" = 1 ] || set -- "$@" --part "$part/$RESTORE_PARTS"
 if [ "$part" = 1 ]; then
   until others_are_waiting; do sleep 2; done

@@ -1,6 +1,7 @@
 {{- if and .Values.sharding.hashedDatabases (not .Values.maintenance) }}
 {{- $name := include "beachdb.name" . }}
-# This Job turns sharding on when the cluster is healthy. It changes nothing in a sharded cluster.
+# This Job turns sharding on when the cluster is healthy and the dry run passes. It changes
+# nothing in a sharded cluster.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -26,9 +27,12 @@ spec:
             - sh
             - -c
             # An upgrade restarts the nodes, so only a cluster that is not sharded is waited for.
+            # The dry run gives its clients ten seconds to show a request that sharding would refuse.
             - |
-              beach "$@" cluster status --json | grep -q '"sharding":' ||
+              if ! beach "$@" cluster status --json | grep -q '"sharding":'; then
                 beach "$@" cluster status --wait 600 || exit
+                beach "$@" cluster shard --hash "$HASHED_DATABASES" || exit
+              fi
               exec beach "$@" cluster shard --hash "$HASHED_DATABASES" --yes
             - sh
             - --connect

@@ -107,6 +107,8 @@ spec:
               value: {{ .Values.restore.at | default "" | quote }}
             - name: RESTORE_TIMELINE
               value: {{ .Values.restore.timeline | default "" | quote }}
+            - name: RESTORE_FORCE
+              value: {{ .Values.restore.force | default "" | quote }}
             - name: RESTORE_ID
               value: {{ int64 $restore.id | default "" | quote }}
             - name: RESTORE_RECORD

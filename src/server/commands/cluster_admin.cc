@@ -69,14 +69,14 @@ Result<cluster::Layout> LayoutArguments(const Call& call, std::size_t end) {
   return layout;
 }
 
-Status AuditRequests(Call& call, const cluster::Layout& layout) {
-  constexpr std::uint64_t kAuditNanos = 10 * kSecond;
+// Replies with the requests that `layout` would refuse, after watching for `watch_nanos`.
+Status AuditRequests(Call& call, const cluster::Layout& layout, std::uint64_t watch_nanos) {
   Service& service = call.service;
   ShardAudit& audit = service.shard_audit;
   const std::uint64_t earlier_requests = audit.requests;
   audit.dry_runs.Add();
   const std::function<bool()> is_abandoned = AbandonmentOf(call);
-  const std::uint64_t end = service.clock.MonotonicNanos() + kAuditNanos;
+  const std::uint64_t end = service.clock.MonotonicNanos() + watch_nanos;
   const auto is_complete = [&] { return service.clock.MonotonicNanos() >= end; };
   while (!is_complete() && !is_abandoned() && !service.stopping)
     service.clock.SleepNanos(50 * kMillisecond);
@@ -88,7 +88,7 @@ Status AuditRequests(Call& call, const cluster::Layout& layout) {
   json.Add("requests", audit.requests - earlier_requests);
   json.Raw("refused", report.refused).Raw("pipelines", report.pipelines);
   json.Add("counted_seconds",
-           (service.is_sharded() ? kAuditNanos : now - service.started) / kSecond);
+           (service.is_sharded() ? watch_nanos : now - service.started) / kSecond);
   return Call::Replied(call.reply.Text(json.Text()));
 }
 
@@ -99,16 +99,18 @@ Status CarryOutShardingRequest(Call& call, ShardingRequest request) {
 }
 
 Status BeginSharding(Call& call) {
-  const bool is_dry_run = call.Is(call.args.size() - 1, "dry-run");
+  const bool is_now = call.Is(call.args.size() - 1, "now");
+  const std::size_t last = call.args.size() - (is_now ? 2 : 1);
+  const bool is_dry_run = call.Is(last, "dry-run");
   ASSIGN_OR_RETURN(const cluster::Layout layout,
-                   LayoutArguments(call, call.args.size() - (is_dry_run ? 1 : 0)));
+                   LayoutArguments(call, is_dry_run ? last : call.args.size()));
   const auto status = ShardingStatusOf(call.service);
   if (status != nullptr && status->settings.layout != layout) {
     return InvalidArgument(
         "the cluster is already sharded with other hashed databases, which cannot change; "
         "BEACH.CLUSTER STATUS lists them");
   }
-  if (is_dry_run) return AuditRequests(call, layout);
+  if (is_dry_run) return AuditRequests(call, layout, is_now ? 0 : 10 * kSecond);
   // A script may repeat the command, for example after a lost reply.
   if (status != nullptr)
     return Call::Replied(call.reply.Text("The cluster is already sharded with these databases."));

@@ -32,7 +32,7 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"beach.cluster", "transfer", -2, kDocAdmin, "[member] [SHARD number]", "Transfers leadership to a member, or to the best other voter. In a sharded cluster, it concerns the root and all shards unless it names one."},
     {"beach.cluster", "compare", -2, kDocAdmin, "[SHARD number]", "Compares the data of all members, or of the replicas of each shard."},
     {"beach.cluster", "step-time", -2, kDocAdmin, "[FORCE]", "Steps the cluster's time forward to the system clocks. It needs FORCE, because TTLs end early."},
-    {"beach.cluster", "shard", -3, kDocAdmin, "database [database ...] [DRY-RUN]", "Turns sharding on, with these hashed databases. DRY-RUN only lists the requests to this node that would be refused."},
+    {"beach.cluster", "shard", -3, kDocAdmin, "database [database ...] [DRY-RUN [NOW]]", "Turns sharding on, with these hashed databases. DRY-RUN only lists the requests to this node that would be refused, after ten seconds or NOW."},
     {"beach.cluster", "split", 3, kDocAdmin, "shard", "Splits a shard into two."},
     {"beach.cluster", "move", 5, kDocAdmin, "shard from to", "Moves a shard's replica from one member to another."},
     {"beach.cluster", "balance", 3, kDocAdmin, "ON|OFF", "Starts or stops the automatic splits and moves. Repairs and draining continue."},

@@ -16,12 +16,10 @@
 #include "replication/membership/admin_calls.h"
 #include "replication/shards/shard_changes.h"
 #include "service/errors.h"
-#include "service/search/index_updates.h"
 #include "sharding/node_removal.h"
 #include "sharding/node_sender.h"
 #include "sharding/open_replica.h"
 #include "sharding/shares.h"
-#include "types/transfer/follow_state.h"
 
 namespace beachdb::sharding {
 namespace {
@@ -98,15 +96,7 @@ Status ShardAdmin::CheckBeforeSharding() const {
   const std::uint64_t bytes = cluster::SizeOfDatabase(*db);
   for (const cluster::MemberStatus& member : status->members)
     RETURN_IF_ERROR(CheckMemberCanShard(member, bytes));
-  RETURN_IF_ERROR(service::CheckIndexesAllow(*db, request_.layout));
-  KeyLookup record{types::kFollowKey};
-  db->LookupMany({&record, 1});
-  RETURN_IF_ERROR(record.status);
-  if (!record.value) return OkStatus();
-  return InvalidArgument(
-      "a migration from Redis is unfinished; complete it with `beach follow REDIS --finish`, or "
-      "end "
-      "it with `beach follow --detach`");
+  return OkStatus();
 }
 
 Result<std::string> ShardAdmin::Shard() {
@@ -117,6 +107,9 @@ Result<std::string> ShardAdmin::Shard() {
   RETURN_IF_ERROR(call_.Await(kRepeatRequest, [&]() -> Result<Progress> {
     const std::optional<cluster::ShardingSettings> settings = root.members().sharding;
     if (!settings) {
+      // The leader decides with the same check, but does not report its reason.
+      RETURN_IF_ERROR(cluster::CheckDataAllowsSharding(*context_.service.shard().db.Current(),
+                                                       request_.layout));
       root.BeginSharding(request_.layout);
       return Progress{.obstacle = "the leader has not begun, because it does not hear all members"};
     }

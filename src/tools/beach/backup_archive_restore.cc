@@ -42,6 +42,23 @@ std::string RestoredText(const SurveyedArchive& opened, const BackupArguments& a
   return text;
 }
 
+// Refuses a plan that is known to end before the requested state. The operator may still have a
+// better source, such as the server's directory, and must not discard it.
+Status CheckPlanIsComplete(const archive::TimelinePlan& plan) {
+  std::vector<std::string> losses = plan.lacks_writes ? plan.warnings : std::vector<std::string>();
+  for (const auto& [shard, one] : plan.shards) {
+    if (!one.replays || !one.range.gap || one.until_ms || one.until_position) continue;
+    losses.push_back(fmt::format("the archive lacks the writes{} after {}, because of a gap",
+                                 plan.is_sharded() ? fmt::format(" of shard {}", shard) : "",
+                                 archive::TimeText(one.survey.EndOf(one.range))));
+  }
+  if (losses.empty()) return OkStatus();
+  return Error(Code::kInvalidArgument,
+               fmt::format("{}; keep the server's directory if it still exists, and choose an "
+                           "earlier time with --at, or add --force to restore what is there",
+                           fmt::join(losses, "; ")));
+}
+
 Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
                       const SurveyedArchive& opened, const archive::RestoreRequest& request,
                       const archive::TimelinePlan& plan, Console& console) {
@@ -111,6 +128,7 @@ Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, C
   ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(arguments, request.timeline));
   ASSIGN_OR_RETURN(const archive::TimelinePlan whole,
                    archive::PlanTimeline(opened.logs, request, SystemTimeMs()));
+  if (!arguments.force) RETURN_IF_ERROR(CheckPlanIsComplete(whole));
   NoteOtherOwner(arguments.directory);
   if (whole.is_sharded()) return RestoreShards(common, arguments, opened, request, whole, console);
   if (arguments.part.count > 1) {

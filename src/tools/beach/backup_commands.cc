@@ -113,6 +113,8 @@ void AddBackupCreate(CLI::App& parent, CommandLine& line) {
       ->required();
   command.add_flag("--download", line.backup.download,
                    "store the server's backup in a directory of this machine; requires --connect");
+  command.add_flag("--force", line.backup.force,
+                   "store the backup without a key although the server's archive is encrypted");
   AddKeyFileOption(command, line.backup);
   AddBackupCommand(command, line, true, CreateBackup);
 }
@@ -188,8 +190,9 @@ void AddBackupRestore(CLI::App& parent, CommandLine& line) {
       "  beach backup restore s3://backups/shells shells-before --at 2026-01-31T09:30:00Z\n\n"
       "An archive restores the latest state, or with --at every write up to that time. TIME\n"
       "is now, 2026-01-31T09:30:00Z, 2026-01-31T10:30:00.250+01:00, '2026-01-31 09:30:00' or\n"
-      "@1769851800. A time without a zone is in UTC. With --id alone, the result is that base\n"
-      "without later writes. With --id and --at, the restore starts from that base.\n\n"
+      "@1769851800. A time needs a zone unless this machine is in UTC. With --id alone, the\n"
+      "result is that base without later writes. With --id and --at, the restore starts from "
+      "it.\n\n"
       "--at also takes a position from `beach backup list`, such as 9f86d081884c7d65:1042. A\n"
       "time that has occurred twice, because a clock went back, is refused.\n\n"
       "The result starts as a standalone server or as the first node of a new cluster. If a\n"
@@ -207,6 +210,8 @@ void AddBackupRestore(CLI::App& parent, CommandLine& line) {
   AddAtOption(command, backup,
               "the time or position to restore from an archive; default: the latest state");
   AddTimelineOption(command, backup, "the timeline of an archive; default: the only one that fits");
+  command.add_flag("--force", backup.force,
+                   "restore as much as possible although the archive lacks writes");
 }
 
 void AddBackupPrune(CLI::App& parent, CommandLine& line) {

@@ -19,6 +19,7 @@
 #include "objects/open_store.h"
 #include "tools/beach/backup_commands.h"
 #include "tools/beach/remote.h"
+#include "tools/cli/consent.h"
 
 namespace beachdb::tools {
 namespace {
@@ -115,12 +116,11 @@ Status CheckKeysOfServerBackup(Remote& server, const BackupArguments& arguments,
   if (has_key == is_uploaded) return OkStatus();
   const Answer option = server.Call({"CONFIG", "GET", "archive-key-file"});
   const bool server_has_key = option.items.size() == 2 && option.items[1].bytes != "";
-  // A user who may not read the option still gets the backup, and only misses the warning.
+  // A user who may not read the option still gets the backup.
   if (is_uploaded) {
-    if (server_has_key)
-      Say("beach",
-          "warning: the server's archive is encrypted, but this backup is not: add --key-file");
-    return OkStatus();
+    if (!server_has_key) return OkStatus();
+    return Consent(arguments.force)
+        .Ask("the server's archive is encrypted, but this backup is not", "add --key-file");
   }
   RETURN_IF_ERROR(option.status);
   if (server_has_key) return OkStatus();

@@ -14,8 +14,8 @@ void AddBackupRotateKey(CLI::App& parent, CommandLine& line);
 
 // Opens the store that the arguments name, with their key file if they have one.
 Result<std::unique_ptr<objects::ObjectStore>> OpenBackupStore(const BackupArguments& arguments);
-// Refuses a backup that would be plain despite --key-file, and warns of one that is plain although
-// the server has a key. `is_uploaded` says whether this program stores the backup.
+// Refuses a backup that would be plain despite --key-file, or without --force although the server
+// has a key. `is_uploaded` says whether this program stores the backup.
 Status CheckKeysOfServerBackup(Remote& server, const BackupArguments& arguments, bool is_uploaded);
 
 }  // namespace beachdb::tools

@@ -217,11 +217,12 @@ Outcome CompareReplicas(const Common& common, const ClusterArguments& arguments,
 Outcome ShardCluster(const Common& common, const ClusterArguments& arguments, Console& console) {
   Client::Words words = {"BEACH.CLUSTER", "SHARD"};
   words.insert(words.end(), arguments.hashed_databases.begin(), arguments.hashed_databases.end());
-  if (arguments.yes) return ChangeCluster(common, "shard", words, console);
-  words.emplace_back("DRY-RUN");
   NodeConnection node(common, 0);
   const auto ask = [&node](const Client::Words& request) { return node.Ask(request); };
-  return PrintShardingDryRun(common, ask, words, arguments.since, console);
+  if (!arguments.yes) return PrintShardingDryRun(common, ask, words, arguments.since, console);
+  if (!arguments.force && !common.read_only)
+    RETURN_IF_ERROR(CheckNoRequestIsRefused(common, ask, words, arguments.since, console));
+  return ChangeCluster(common, "shard", words, console);
 }
 
 Outcome SplitShard(const Common& common, const ClusterArguments& arguments, Console& console) {

@@ -13,7 +13,7 @@ namespace beachdb::tools {
 struct ClusterArguments {
   // The peer address for `add`, or the member for `remove`, `replace`, `transfer` and `move`.
   std::string target;
-  bool force = false;        // remove a member that the quorum needs, or step the time
+  bool force = false;        // remove a needed member, step the time, or shard unchecked
   bool cancel = false;       // end the draining that `remove` has begun
   std::uint64_t voters = 0;  // the minimum number of voters that `status` requires
   bool balanced = false;     // let `status` require that the shards are balanced

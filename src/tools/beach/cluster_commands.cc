@@ -111,7 +111,8 @@ void AddShardingCommands(CLI::App& cluster, CommandLine& line) {
       "The keys of a hashed database spread over all shards, and an atomic request may use only\n"
       "one hash slot. Every other database stays whole on one shard. The choice is permanent.\n"
       "Without --yes, the command watches for ten seconds, and lists the requests since the start\n"
-      "of each member that would be refused. It then exits with 1 if there are any.",
+      "of each member that would be refused. It then exits with 1 if there are any.\n"
+      "With --yes, it makes the same check without waiting, and shards only if there are none.",
       ShardCluster);
   shard
       ->add_option("--hash", arguments.hashed_databases,
@@ -122,7 +123,10 @@ void AddShardingCommands(CLI::App& cluster, CommandLine& line) {
       ->required();
   AddSeconds(*shard, "--since", "ignore the requests that are older than this time, such as 2h",
              [&arguments](std::uint64_t seconds) { arguments.since = seconds; });
-  shard->add_flag("--yes", arguments.yes, "turn sharding on, which cannot be undone");
+  CLI::Option* yes =
+      shard->add_flag("--yes", arguments.yes, "turn sharding on, which cannot be undone");
+  shard->add_flag("--force", arguments.force, "shard even if requests would then be refused")
+      ->needs(yes);
 
   AddClusterCommand(cluster, line, "split", "split a shard into two",
                     "  beach --connect db1:6379 cluster split 5\n\n"

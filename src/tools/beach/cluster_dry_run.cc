@@ -61,7 +61,10 @@ struct DryRunFindings {
 
   // Findings of the same kind keep the example of the one that was seen last.
   void Merge(nlohmann::json& finding, nlohmann::json& list) const {
-    if (!finding.is_object()) return;
+    // A finished migration sends no more requests, and the server refuses an unfinished one.
+    if (!finding.is_object() ||
+        (finding.contains("command") && finding["command"] == "beach.follow"))
+      return;
     const std::uint64_t seconds_ago = DryRunCount(finding["seconds_ago"]);
     if (seconds_ago >= since) return;
     finding["seconds_ago"] = seconds_ago;
@@ -86,6 +89,7 @@ struct DryRunFindings {
   std::uint64_t requests = 0;
   nlohmann::json refused = nlohmann::json::array();
   nlohmann::json pipelines = nlohmann::json::array();
+  Status completeness = OkStatus();  // names a member that has not answered
 };
 
 // Describes when a finding was last seen, with an example request and the client that sent it.
@@ -112,13 +116,7 @@ void PrintDryRunPipelines(nlohmann::json& pipelines, Console& console) {
       "let their clients send BEACH.ORDER SLOT.");
 }
 
-void PrintDryRunFindings(DryRunFindings& findings, Console& console) {
-  console.WriteLine(fmt::format(
-      "Checked all requests of the last {} on {}, including {} in the last ten seconds. {}",
-      DryRunDuration(findings.counted_seconds), Counted(findings.members, "member"),
-      Grouped(findings.requests),
-      findings.refused.empty() ? "A sharded cluster would refuse none."
-                               : "A sharded cluster would refuse these:"));
+void PrintRefusedRequests(DryRunFindings& findings, Console& console) {
   for (nlohmann::json& finding : findings.refused) {
     console.WriteLine(fmt::format(
         "- {} in database {}, {}, because {}. {}", DryRunText(finding["command"]),
@@ -131,18 +129,40 @@ void PrintDryRunFindings(DryRunFindings& findings, Console& console) {
         "Give the keys of each such request one {hash tag}, or leave their database whole.\n"
         "To ignore the requests from before a correction, add --since with a time, such as 2h.");
   }
+}
+
+void PrintDryRunFindings(DryRunFindings& findings, Console& console) {
+  console.WriteLine(fmt::format(
+      "Checked all requests of the last {} on {}, including {} in the last ten seconds. {}",
+      DryRunDuration(findings.counted_seconds), Counted(findings.members, "member"),
+      Grouped(findings.requests),
+      findings.refused.empty() ? "A sharded cluster would refuse none."
+                               : "A sharded cluster would refuse these:"));
+  PrintRefusedRequests(findings, console);
   PrintDryRunPipelines(findings.pipelines, console);
   console.WriteLine(
       "The dry run cannot see the undeclared keys of scripts, or the keys that SORT looks up.\n"
       "Nothing has changed. To turn sharding on, which cannot be undone, add --yes.");
 }
 
-}  // namespace
+std::string DryRunJson(const DryRunFindings& findings) {
+  return nlohmann::json{{"members", findings.members},
+                        {"requests", findings.requests},
+                        {"refused", findings.refused},
+                        {"pipelines", findings.pipelines},
+                        {"counted_seconds", findings.counted_seconds}}
+      .dump();
+}
 
-Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Client::Words& request,
-                            std::uint64_t since, Console& console) {
-  ASSIGN_OR_RETURN(const std::string status_text, ask({"BEACH.CLUSTER", "STATUS", "JSON"}));
-  ASSIGN_OR_RETURN(nlohmann::json status, ParseReport(status_text));
+Result<nlohmann::json> AskClusterStatus(const AskNode& ask) {
+  ASSIGN_OR_RETURN(const std::string text, ask({"BEACH.CLUSTER", "STATUS", "JSON"}));
+  return ParseReport(text);
+}
+
+// Sends `request` to all members that `status` lists, and merges their replies.
+Result<DryRunFindings> AskAllMembers(const Common& common, const AskNode& ask,
+                                     nlohmann::json& status, const Client::Words& request,
+                                     std::uint64_t since) {
   Common login = common;
   login.client.tls = login.client.tls || common.server.starts_with("rediss://");
   std::vector<std::pair<std::string, std::future<Result<std::string>>>> others;
@@ -154,26 +174,59 @@ Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Clie
   }
   DryRunFindings findings{std::max(since, kWatchedSeconds)};
   RETURN_IF_ERROR(findings.Add(ask(request)));
-  Status completeness = OkStatus();
   for (auto& [address, reply] : others) {
     const Status added = findings.Add(reply.get());
-    if (added.ok() || !completeness.ok()) continue;
-    completeness = added.error().WithContext(
+    if (added.ok() || !findings.completeness.ok()) continue;
+    findings.completeness = added.error().WithContext(
         fmt::format("the list is incomplete, because the member {} was not watched: ", address));
   }
+  return findings;
+}
+
+}  // namespace
+
+Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Client::Words& request,
+                            std::uint64_t since, Console& console) {
+  ASSIGN_OR_RETURN(nlohmann::json status, AskClusterStatus(ask));
+  Client::Words dry_run = request;
+  dry_run.emplace_back("DRY-RUN");
+  ASSIGN_OR_RETURN(DryRunFindings findings, AskAllMembers(common, ask, status, dry_run, since));
   if (common.json) {
-    const nlohmann::json report = {{"members", findings.members},
-                                   {"requests", findings.requests},
-                                   {"refused", findings.refused},
-                                   {"pipelines", findings.pipelines},
-                                   {"counted_seconds", findings.counted_seconds}};
-    console.WriteLine(report.dump());
+    console.WriteLine(DryRunJson(findings));
   } else {
     PrintDryRunFindings(findings, console);
   }
   RETURN_IF_ERROR(console.Flush());
-  RETURN_IF_ERROR(completeness);
+  RETURN_IF_ERROR(findings.completeness);
   return findings.refused.empty() ? kExitDone : kExitNotFound;
+}
+
+Status CheckNoRequestIsRefused(const Common& common, const AskNode& ask,
+                               const Client::Words& request, std::uint64_t since,
+                               Console& console) {
+  ASSIGN_OR_RETURN(nlohmann::json status, AskClusterStatus(ask));
+  if (status["sharding"].is_object()) return OkStatus();
+  Client::Words dry_run = request;
+  dry_run.insert(dry_run.end(), {"DRY-RUN", "NOW"});
+  Result<DryRunFindings> findings = AskAllMembers(common, ask, status, dry_run, since);
+  // A node of release 0.5.0 cannot answer at once.
+  if (!findings.ok() || !findings->completeness.ok()) {
+    dry_run.pop_back();
+    findings = AskAllMembers(common, ask, status, dry_run, since);
+  }
+  RETURN_IF_ERROR(findings);
+  if (findings->refused.empty()) {
+    return std::move(findings->completeness)
+        .WithContext("the cluster was not sharded (--force skips the check of its requests): ");
+  }
+  if (common.json) {
+    console.WriteLine(DryRunJson(*findings));
+  } else {
+    PrintRefusedRequests(*findings, console);
+  }
+  return Error(Code::kConflict,
+               "the cluster was not sharded, because it would then refuse the listed requests for "
+               "good; correct their clients, or add --force to accept that");
 }
 
 }  // namespace beachdb::tools

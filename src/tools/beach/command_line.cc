@@ -251,7 +251,8 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
     }
     // Reject --select if no server was given with --connect. An empty --connect value, for example
     // from an unset shell variable, counts as no server. The local database from --db is then used.
-    if (session == nullptr && line.common.server.empty() && app.count("--select") > 0) {
+    if (session == nullptr) line.common.has_select = app.count("--select") > 0;
+    if (line.common.has_select && line.common.server.empty()) {
       throw CLI::RequiresError("--select", "--connect");
     }
     if (line.needs_database && line.common.directory.empty()) throw CLI::RequiredError("--db");

@@ -39,6 +39,7 @@ struct Common {
   // or remote.
   std::string server;
   ClientOptions client;
+  bool has_select = false;  // --select has named `client.database`
   std::string password_file;
   Remote* remote = nullptr;        // the connection to `server`, or nullptr
   cluster::ShardNumber shard = 0;  // the replica that --shard chooses, or 0
@@ -102,7 +103,8 @@ enum class ExportFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches, kRdb };
 struct ExportArguments {
   std::string file = "-";  // the output file; "-" is standard output
   ExportFormat format = ExportFormat::kTsv;
-  rdb::Product product = rdb::Product::kRedis;
+  std::optional<rdb::Product> product;  // is set if --for names the server that loads the file
+  bool force = false;                   // write the export although it loses data
   std::string from;  // `from`, `to` and `prefix` select the keys to export, as in ScanArguments.
   std::string to;
   std::string prefix;
@@ -148,6 +150,7 @@ struct BackupArguments {
   std::string directory;   // the directory into which the backup is restored
   std::uint64_t keep = 0;  // the number of backups that `backup prune` keeps
   bool download = false;   // `backup create` stores the server's backup on this machine
+  bool force = false;      // restore an incomplete state, or create an unencrypted backup
   // The remaining fields apply only to an archive.
   std::string key_file;           // is empty unless the archive is encrypted
   std::optional<std::string> at;  // the time to restore or to verify, as the user wrote it

@@ -117,6 +117,8 @@ Outcome Delete(const Common& common, const DeleteArguments& arguments, Console& 
     RETURN_IF_ERROR(file->Check());
   }
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToChangeKeys(common, IfMissing::kRefuse));
+  if (common.remote != nullptr && (file || keys.size() > 1))
+    RETURN_IF_ERROR(common.remote->AllowSlotOrder());
   Deleter deleter(db);
   for (const std::string& key : keys) RETURN_IF_ERROR(deleter.Add(key));
   if (file) RETURN_IF_ERROR(DeleteKeysOf(*file, deleter));

@@ -1,3 +1,6 @@
+#include <algorithm>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -8,22 +11,18 @@
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "io/file_system.h"
-#include "stream/export_stream.h"
-#include "text/csv_text.h"
+#include "rdb_keys/stored_libraries.h"
+#include "service/keyspace.h"
 #include "text/numbers.h"
-#include "text/record_text.h"
-#include "tools/beach/collection_text.h"
 #include "tools/beach/database.h"
 #include "tools/beach/export_output.h"
 #include "tools/beach/export_rdb.h"
+#include "tools/beach/export_records.h"
 #include "tools/beach/indexes.h"
+#include "tools/cli/consent.h"
 #include "tools/cli/progress.h"
-#include "tools/import/chunk_json.h"
-#include "tools/import/load_input.h"
-#include "tools/import/text_input.h"
 #include "types/receipt.h"
 #include "types/snapshot_records.h"
-#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
@@ -47,135 +46,17 @@ Result<DatabaseId> IdentityOf(const Common& common) {
   return DecodeIdentity(line);
 }
 
-struct Exported {
-  std::uint64_t records = 0;
-  std::uint64_t ends_lost = 0;  // number of records whose TTL was dropped by the export format
-};
-
-// Writes the current record, which is a collection. Returns false if it has expired before any of
-// it was written.
-Result<bool> WriteCollection(const Records& at, ExportFormat format, ExportWriter& stream,
-                             ExportOutput& out) {
-  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-  if (format == ExportFormat::kTsv || format == ExportFormat::kCsv) {
-    const Error refusal =
-        FormatHoldsOnlyStrings(format == ExportFormat::kTsv ? "TSV" : "CSV", collection);
-    return Error(refusal.code(), refusal.message() + " or batches");
-  }
-  bool has_begun = false;
-  const Status written = types::WriteChunks(collection, [&](const types::Chunk& chunk) -> Status {
-    has_begun = true;
-    if (format == ExportFormat::kBatches) {
-      return stream.PutChunk(at.key().empty() ? kStoredEmptyKey : at.key(), chunk.Encode(),
-                             at.expires_at_ms());
-    }
-    ASSIGN_OR_RETURN(const std::string line, ToChunkLine(at.key(), chunk, at.expires_at_ms()));
-    return out.Write(line + "\n");
-  });
-  if (written.ok()) return true;
-  if (written.error().code() == Code::kConflict && !has_begun) return false;
-  return AboutCollection(at.key(), written.error());
-}
-
-// Writes all records of the iterator in the given format, and returns their counts. The indexes
-// come last, so that a load builds each in one backfill.
-Result<Exported> WriteRecords(Records& it, const IndexDefinitions& indexes, ExportFormat format,
-                              const DatabaseId& database, ExportOutput& out, Progress& progress) {
-  ExportWriter stream(database, [&](std::string_view bytes) { return out.Write(bytes); });
-  Exported exported;
-  if (format == ExportFormat::kCsv) RETURN_IF_ERROR(out.Write(std::string(kCsvHeader) + "\n"));
-  for (; it.Valid() && !out.closed(); it.Next()) {
-    if (it.is_collection()) {
-      ASSIGN_OR_RETURN(const bool written, WriteCollection(it, format, stream, out));
-      if (written) progress.Show(++exported.records, 0, 0);
-      continue;
-    }
-    const bool is_table = format == ExportFormat::kTsv || format == ExportFormat::kCsv;
-    if (is_table && it.key().empty() && it.value().empty()) {
-      return Error(Code::kInvalidArgument,
-                   "the empty key has an empty value, which TSV and CSV cannot tell from a blank "
-                   "row: use --format jsonl or batches");
-    }
-    switch (format) {
-      case ExportFormat::kTsv: {
-        const std::string line = ToTsvLine(it.key(), it.value());
-        if (exported.records == 0) {
-          // If the first record looks like a TSV header line, write a real header above it.
-          // Otherwise `beach load` would mistake the record for the header and skip it.
-          RETURN_IF_ERROR(
-              out.Write(TsvHeaderColumns(line) ? "Key\tValue\n" : ByteOrderMarkFor(line)));
-        }
-        RETURN_IF_ERROR(out.Write(line + "\n"));
-        if (it.expires_at() != 0) ++exported.ends_lost;
-        break;
-      }
-      case ExportFormat::kCsv: {
-        ASSIGN_OR_RETURN(const std::string line, ToCsvLine(it.key(), it.value()));
-        RETURN_IF_ERROR(out.Write(line + "\n"));
-        if (it.expires_at() != 0) ++exported.ends_lost;
-        break;
-      }
-      case ExportFormat::kJsonl:
-        RETURN_IF_ERROR(out.Write(
-            ToJsonLine(it.key(), it.value(), it.expires_at(), MillisecondEnd(it.expires_at_ms())) +
-            "\n"));
-        break;
-      case ExportFormat::kBatches:
-      case ExportFormat::kRdb:  // ExportAllDatabases writes this format.
-        RETURN_IF_ERROR(stream.Put(it.key().empty() ? kStoredEmptyKey : it.key(), it.value(),
-                                   it.expires_at(), MillisecondEnd(it.expires_at_ms())));
-        break;
-    }
-    constexpr std::uint64_t kOften = 256;
-    if (++exported.records % kOften == 0) progress.Show(exported.records, 0, 0);
-  }
-  RETURN_IF_ERROR(it.status());
-  for (const IndexDefinition& index : indexes) {
-    const std::string key = index.RecordKey(), value = index.Encode();
-    RETURN_IF_ERROR(format == ExportFormat::kBatches
-                        ? stream.Put(key, value, 0, 0)
-                        : out.Write(ToJsonLine(key, value, 0, 0) + "\n"));
-    ++exported.records;
-  }
-  if (format == ExportFormat::kBatches) RETURN_IF_ERROR(stream.Finish());
-  return exported;
-}
-
-// Prints a note that lists the server's other logical databases that hold keys. An export covers
-// only one database, so the user might otherwise miss them.
-Status NoteOtherDatabases(const Common& common) {
-  constexpr int kServerDatabases = 16;
-  const std::string own = std::to_string(common.client.database);
-  std::vector<int> others;
-  for (int database = 0; database < kServerDatabases; ++database) {
-    if (database == common.client.database) continue;
-    const std::string number = std::to_string(database);
-    const Client::Words requests[] = {{"SELECT", number}, {"DBSIZE"}, {"SELECT", own}};
-    const std::vector<Answer> answers = common.remote->client().Pipeline(requests);
-    if (answers[0].status.ok()) RETURN_IF_ERROR(answers[2].status);
-    if (!answers[0].status.ok() || !answers[1].status.ok()) {
-      Say("beach", fmt::format("note: only database {} was exported, and the server did not say "
-                               "whether others hold keys; --select N exports another",
-                               own));
-      return OkStatus();
-    }
-    if (answers[1].integer.value_or(0) > 0) others.push_back(database);
-  }
-  if (others.empty()) return OkStatus();
-  Say("beach", fmt::format("note: only database {} was exported; export each other database that "
-                           "holds keys with --select: {}",
-                           own, fmt::join(others, ", ")));
-  return OkStatus();
-}
-
-// Prints a note if the server has stored scripts, which a client cannot read.
-Status NoteScripts(const Common& common, std::string_view remedy) {
+// Prints a note if the server has stored scripts, which a client cannot read. They are a cache, so
+// their absence loses nothing.
+Status NoteScripts(const Common& common, bool has_functions) {
   const Answer stored = common.remote->client().Call({"BEACH.STORED", "SCRIPTS"});
   // A server that does not know the command has no scripts.
   if (!stored.status.ok() && stored.status.error().code() != Code::kInvalidArgument)
     return stored.status;
   if (stored.integer == 1) {
-    Say("beach", fmt::format("note: the server's stored scripts were not exported; {}", remedy));
+    Say("beach", fmt::format("note: any stored scripts were not exported, and clients send them "
+                             "again after NOSCRIPT{}",
+                             has_functions ? "" : "; only an export of all keys holds functions"));
   }
   return OkStatus();
 }
@@ -186,18 +67,18 @@ Result<std::uint64_t> CountOpenReceipts(const Common& common, DatabaseUse& db) {
   return types::CountReceipts(records);
 }
 
-// An export omits receipts, because it would otherwise double every running job. A failed count
-// does not stop it, so that it can still rescue the readable keys of a damaged database.
-void NoteReceipts(const Common& common, DatabaseUse& db) {
+// An export omits receipts, because it would otherwise double every running job.
+Status CheckNoReceipts(const Common& common, DatabaseUse& db, Consent& consent) {
   const Result<std::uint64_t> count = CountOpenReceipts(common, db);
   if (!count.ok()) {
-    Say("beach", "note: the open receipts, whose jobs are not exported, cannot be counted: " +
-                     count.error().message());
-  } else if (*count > 0) {
-    Say("beach", fmt::format("note: the jobs of {} are not exported; stop the workers and wait "
-                             "until BEACH.RECEIPTS LIST is empty, or use a backup",
-                             Counted(*count, "open receipt")));
+    return consent.Ask("the open receipts, whose jobs are not exported, cannot be counted: " +
+                           count.error().message(),
+                       "use a backup", count.error().code());
   }
+  if (*count == 0) return OkStatus();
+  return consent.Ask(
+      fmt::format("the jobs of {} are not exported", Counted(*count, "open receipt")),
+      "stop the workers and wait until BEACH.RECEIPTS LIST is empty, use a backup");
 }
 
 Result<IndexDefinitions> IndexesOfSource(const Common& common, DatabaseUse& db) {
@@ -205,32 +86,97 @@ Result<IndexDefinitions> IndexesOfSource(const Common& common, DatabaseUse& db) 
     types::SnapshotRecords records(db.local());
     return rdb_keys::ReadIndexDefinitions(records);
   }
+  if (!common.has_select) return IndexesOfServer(*common.remote);
   // The keys of the selected database are exported without its number, and so are its indexes.
   const auto call = [&](const Client::Words& words) { return common.remote->Call(words); };
   ASSIGN_OR_RETURN(auto indexes, rdb_keys::AskForIndexDefinitions(call, 0));
   return std::move(indexes).value_or(IndexDefinitions());
 }
 
-// Returns the indexes that the export can hold, and warns of all others. As with the receipts, a
-// failure does not stop the export of the keys.
-IndexDefinitions IndexesToExport(const Common& common, const ExportArguments& arguments,
-                                 DatabaseUse& db) {
-  Result<IndexDefinitions> indexes = IndexesOfSource(common, db);
+// Writes the functions of a server under the keys that they have in its directory.
+Status ExportFunctions(Remote& server, RecordExporter& exporter, Consent& consent) {
+  const Answer libraries = server.Call({"BEACH.STORED", "LIBRARIES"});
+  if (!libraries.status.ok()) {
+    const Error& error = libraries.status.error();
+    return consent.Ask("the functions are not exported: " + error.message(), "use a backup",
+                       error.code());
+  }
+  for (const Answer& library : libraries.items) {
+    const std::string text = library.bytes.value_or("");
+    ASSIGN_OR_RETURN(const rdb_keys::LibraryText parts, rdb_keys::ParseLibraryText(text));
+    RETURN_IF_ERROR(
+        exporter.AddDefinition(fmt::format("the function library '{}'", EscapeBytes(parts.name)),
+                               std::string(rdb_keys::kLibraryTextPrefix).append(parts.name), text));
+  }
+  return OkStatus();
+}
+
+Status ExportIndexes(const Common& common, DatabaseUse& db, RecordExporter& exporter,
+                     Consent& consent) {
+  const Result<IndexDefinitions> indexes = IndexesOfSource(common, db);
   if (!indexes.ok()) {
-    Say("beach", "warning: no search indexes are exported, because they cannot be listed: " +
-                     indexes.error().message());
-    return {};
+    return consent.Ask("no search indexes are exported, because they cannot be listed: " +
+                           indexes.error().message(),
+                       "use a backup", indexes.error().code());
   }
-  const bool is_table =
-      arguments.format == ExportFormat::kTsv || arguments.format == ExportFormat::kCsv;
-  if (!is_table && (arguments.from + arguments.to + arguments.prefix).empty())
-    return *std::move(indexes);
   for (const IndexDefinition& index : *indexes) {
-    Say("beach", fmt::format("warning: the index '{}' is not exported; only an export of all keys "
-                             "with --format jsonl, batches or rdb holds indexes",
-                             EscapeBytes(index.name)));
+    RETURN_IF_ERROR(exporter.AddDefinition(fmt::format("the index '{}'", EscapeBytes(index.name)),
+                                           index.RecordKey(), index.Encode()));
   }
-  return {};
+  return OkStatus();
+}
+
+// Writes the keys of a server's databases 1 to 15 as its directory stores them, which is with the
+// prefix of their database. As in a directory, `range` applies to the keys with that prefix.
+Status ExportOtherDatabases(const Common& common, const service::KeyRange& range,
+                            RecordExporter& exporter) {
+  if (!range.to.empty() && range.to <= service::PrefixOf(1, "")) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<int> databases,
+                   DatabasesWithKeys(*common.remote)
+                       .WithContext("cannot list the databases (--select N exports only one): "));
+  for (const int database : databases) {
+    const std::string_view prefix = service::PrefixOf(database, "");
+    service::KeyRange part = service::KeyRange::OfPrefix(prefix);
+    part.NarrowTo(range);
+    if (database == 0 || part.from >= part.to) continue;
+    // A connection returns to its first database when it reconnects, so SELECT is not enough.
+    Common selected = common;
+    selected.client.database = database;
+    ASSIGN_OR_RETURN(const std::unique_ptr<Remote> connection, Remote::Connect(selected));
+    IteratorOptions options;
+    options.lower = std::string_view(part.from).substr(prefix.size());
+    if (part.to.starts_with(prefix))
+      options.upper = std::string_view(part.to).substr(prefix.size());
+    Records it = DatabaseUse(connection.get()).Walk(options);
+    RETURN_IF_ERROR(exporter.AddAll(it, prefix));
+  }
+  return OkStatus();
+}
+
+// Writes everything that `options` select. The indexes come last, so that a load builds each in
+// one backfill.
+Status ExportContents(const Common& common, DatabaseUse& db, const IteratorOptions& options,
+                      RecordExporter& exporter, Consent& consent) {
+  const bool is_whole = options.lower.empty() && options.upper.empty() && options.prefix.empty();
+  const bool is_reserved =
+      options.lower.starts_with(kServerPrefix) || options.prefix.starts_with(kServerPrefix);
+  const bool is_whole_server = common.remote != nullptr && !common.has_select;
+  RETURN_IF_ERROR(exporter.Begin());
+  if (!is_whole_server || !is_reserved) {
+    // The scripts and functions sort after all keys, but they belong to no range of keys.
+    Records it = db.Walk(options, ScanOrder::kForward,
+                         is_whole || is_reserved ? ServerRecords::kScripts : ServerRecords::kNone);
+    RETURN_IF_ERROR(exporter.AddAll(it, ""));
+  }
+  if (is_whole_server) {
+    service::KeyRange range = service::KeyRange::OfPrefix(options.prefix);
+    range.NarrowTo({std::string(options.lower), std::string(options.upper)});
+    RETURN_IF_ERROR(ExportOtherDatabases(common, range, exporter));
+    if (is_whole) RETURN_IF_ERROR(ExportFunctions(*common.remote, exporter, consent));
+  }
+  if (is_whole) RETURN_IF_ERROR(ExportIndexes(common, db, exporter, consent));
+  RETURN_IF_ERROR(exporter.Finish());
+  return common.remote != nullptr ? NoteScripts(common, is_whole && is_whole_server) : OkStatus();
 }
 
 void PrintExported(const Common& common, const std::string& file, std::uint64_t records,
@@ -244,8 +190,7 @@ void PrintExported(const Common& common, const std::string& file, std::uint64_t 
   }
 }
 
-Outcome ExportAllDatabases(const Common& common, const ExportArguments& arguments,
-                           Console& console) {
+Outcome ExportAsRdb(const Common& common, const ExportArguments& arguments, Console& console) {
   if (common.client.database != 0 || !(arguments.from + arguments.to + arguments.prefix).empty()) {
     return Error(Code::kInvalidArgument,
                  "an RDB file holds all keys of all databases: remove --select, --from, --to and "
@@ -253,17 +198,19 @@ Outcome ExportAllDatabases(const Common& common, const ExportArguments& argument
   }
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   ASSIGN_OR_RETURN(const bool is_sharded, NoteShardedSource(common));
+  Consent consent(arguments.force);
+  RETURN_IF_ERROR(CheckNoReceipts(common, db, consent));
   ExportOutput out(console);
   RETURN_IF_ERROR(out.OpenTemporary(arguments.file));
-  NoteReceipts(common, db);
+  RdbExportChecks checks(arguments.product, consent);
   const auto write = [&]() -> Result<std::uint64_t> {
     Progress progress(console, "exporting", "records");
     const auto sink = [&out](std::string_view bytes) {
       return out.closed() ? Error(Code::kIoError, "the pipe is closed") : out.Write(bytes);
     };
     ASSIGN_OR_RETURN(const std::uint64_t keys,
-                     is_sharded ? ExportShardsAsRdb(common, arguments.product, sink, progress)
-                                : ExportRdb(common, db, arguments.product, sink, progress));
+                     is_sharded ? ExportShardsAsRdb(common, checks, sink, progress)
+                                : ExportRdb(common, db, checks, sink, progress));
     RETURN_IF_ERROR(out.Finish());
     return keys;
   };
@@ -289,7 +236,7 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
                              "file, or use a pipe",
                              is_rdb ? "rdb" : "batches"));
   }
-  if (is_rdb) return ExportAllDatabases(common, arguments, console);
+  if (is_rdb) return ExportAsRdb(common, arguments, console);
   ASSIGN_OR_RETURN(const std::string from, ArgumentBytes(common, arguments.from));
   ASSIGN_OR_RETURN(const std::string to, ArgumentBytes(common, arguments.to));
   ASSIGN_OR_RETURN(const std::string prefix, ArgumentBytes(common, arguments.prefix));
@@ -298,47 +245,30 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   if (is_sharded) RETURN_IF_ERROR(common.remote->ChooseShard(cluster::kRootShard));
   ASSIGN_OR_RETURN(const DatabaseId database,
                    arguments.format == ExportFormat::kBatches ? IdentityOf(common) : DatabaseId());
+  Consent consent(arguments.force);
+  RETURN_IF_ERROR(CheckNoReceipts(common, db, consent));
   ExportOutput out(console);
   RETURN_IF_ERROR(out.Open(arguments.file));
-  NoteReceipts(common, db);
   IteratorOptions options;
   options.fill_cache = false;
   options.lower = from;
   options.upper = to;
   options.prefix = prefix;
-  // The scripts and functions sort after all keys, but they belong to no range of keys.
-  const ServerRecords included = (from + to + prefix).empty() || from.starts_with(kServerPrefix) ||
-                                         prefix.starts_with(kServerPrefix)
-                                     ? ServerRecords::kScripts
-                                     : ServerRecords::kNone;
-  const IndexDefinitions indexes = IndexesToExport(common, arguments, db);
-  Exported exported;
+  std::uint64_t records = 0;
   {
     Progress progress(console, "exporting", "records");
-    Records it = db.Walk(options, ScanOrder::kForward, included);
-    const auto written = WriteRecords(it, indexes, arguments.format, database, out, progress);
+    RecordExporter exporter(arguments.format, database, out, progress, consent);
+    const Status written = ExportContents(common, db, options, exporter, consent);
     if (!written.ok()) {
       const Code code = written.error().code();
       if (code == Code::kInvalidArgument || code == Code::kConflict) RETURN_IF_ERROR(out.Discard());
       return written.error();
     }
-    exported = *written;
+    records = exporter.records();
   }
   RETURN_IF_ERROR(out.Finish());
   RETURN_IF_ERROR(db.Close());
-  if (common.remote != nullptr) {
-    RETURN_IF_ERROR(NoteOtherDatabases(common));
-    RETURN_IF_ERROR(NoteScripts(
-        common, is_sharded ? "a backup includes them"
-                           : "an export of its directory or of a checkpoint includes them"));
-  }
-  if (exported.ends_lost > 0) {
-    Say("beach", fmt::format("note: the TTL of {} was not exported, because {} cannot store it; "
-                             "--format jsonl and batches keep TTLs",
-                             Counted(exported.ends_lost, "record"),
-                             arguments.format == ExportFormat::kTsv ? "TSV" : "CSV"));
-  }
-  PrintExported(common, arguments.file, exported.records, out, console);
+  PrintExported(common, arguments.file, records, out, console);
   return kExitDone;
 }
 

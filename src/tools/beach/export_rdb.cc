@@ -11,7 +11,6 @@
 
 #include <fmt/format.h>
 
-#include "base/strings.h"
 #include "base/try.h"
 #include "rdb/reader.h"
 #include "rdb_keys/write_keyspace.h"
@@ -26,56 +25,6 @@
 
 namespace beachdb::tools {
 namespace {
-
-// Prints a warning and returns true if this row of a stream has a string whose encoding older
-// servers misread. No encoding suits all servers (see docs/internals/formats/rdb.md).
-bool WarnOfAmbiguousLength(std::uint64_t database, std::string_view key, types::Row row) {
-  if (row[0] != "entry") return false;
-  const auto found = std::ranges::find_if(row, [](std::string_view text) {
-    return text.size() == 16'378 || text.size() == 2'097'146 || text.size() == 268'435'450;
-  });
-  if (found == row.end()) return false;
-  Say("beach",
-      fmt::format("warning: the entry {} of the stream '{}' in database {} has a string of exactly "
-                  "{} bytes, which makes older servers such as Redis 7.0 abort; load the file into "
-                  "Redis 8.8, Valkey 9.1 or later, or delete all such entries and export again",
-                  row[1], EscapeBytes(key), database, found->size()));
-  return true;
-}
-
-void WarnOfSimplifiedStream(std::uint64_t database, std::string_view key) {
-  Say("beach",
-      fmt::format("warning: Valkey has neither XADD IDMP nor XNACK, so the stream '{}' in "
-                  "database {} loses its record of idempotent IDs, and its released entries "
-                  "go to a consumer with an empty name",
-                  EscapeBytes(key), database));
-}
-
-// Says once for each kind of data what other servers make of it.
-class ModuleNotes {
- public:
-  void AddKey(rdb::ValueType type, std::uint64_t database, std::string_view key) {
-    if (type == rdb::ValueType::kJson && !std::exchange(has_json_, true))
-      Say("beach",
-          "note: the file has JSON documents, so a server needs the JSON module to load it");
-    if (type != rdb::ValueType::kBloom || std::exchange(has_bloom_, true)) return;
-    Say("beach", fmt::format("warning: only BeachDB loads this file, because Bloom filters such as "
-                             "'{}' in database {} have its own bit layout; for Redis or Valkey, "
-                             "delete all filters and export again",
-                             EscapeBytes(key), database));
-  }
-  void AddIndex() {
-    if (std::exchange(has_index_, true)) return;
-    Say("beach",
-        "warning: only BeachDB reads the definitions of the search indexes in this file; "
-        "in Redis or Valkey, create them again with FT.CREATE");
-  }
-
- private:
-  bool has_json_ = false;
-  bool has_bloom_ = false;
-  bool has_index_ = false;
-};
 
 // Returns a connection on which the node at `address` has begun to send a snapshot.
 Result<ReplicaLink> RequestNodeSnapshot(const Common& common, rdb::Product product,
@@ -118,9 +67,9 @@ Result<ReplicaLink> RequestServerSnapshot(const Common& common, rdb::Product pro
 }
 
 // Copies the server's file to `sink`, and parses it on the way to count and check the keys.
-Result<std::uint64_t> ExportServerAsRdb(const Common& common, rdb::Product product,
+Result<std::uint64_t> ExportServerAsRdb(const Common& common, RdbExportChecks& checks,
                                         const rdb::ByteSink& sink, Progress& progress) {
-  ASSIGN_OR_RETURN(ReplicaLink link, RequestServerSnapshot(common, product));
+  ASSIGN_OR_RETURN(ReplicaLink link, RequestServerSnapshot(common, checks.product()));
   std::string buffer(64u << 10, '\0');
   const auto source = [&]() -> Result<std::string_view> {
     ASSIGN_OR_RETURN(const std::size_t got, link.ReadSnapshot(buffer));
@@ -130,46 +79,37 @@ Result<std::uint64_t> ExportServerAsRdb(const Common& common, rdb::Product produ
   };
   std::optional<std::string> simplified;
   rdb::ReadOptions options{.bytes_max = SIZE_MAX};
-  ModuleNotes notes;
+  bool has_index = false;
   options.on_aux_field = [&](std::string_view name, std::string_view value) {
-    if (name == rdb_keys::kIndexField) notes.AddIndex();
+    if (name == rdb_keys::kIndexField) has_index = true;
     if (name == rdb_keys::kSimplifiedStreamField) simplified = value;
   };
   rdb::Reader reader(source, options);
   for (std::uint64_t keys = 0;; progress.Show(++keys, 0, 0)) {
     ASSIGN_OR_RETURN(const rdb::Key* const key, reader.NextKey());
+    if (has_index) RETURN_IF_ERROR(checks.AddIndex());
     if (key == nullptr) return keys;
-    notes.AddKey(key->type, key->database, key->name);
+    RETURN_IF_ERROR(checks.CheckType(key->type, key->database, key->name));
     if (std::exchange(simplified, std::nullopt) == key->name)
-      WarnOfSimplifiedStream(key->database, key->name);
-    while (key->type == rdb::ValueType::kStream) {
+      RETURN_IF_ERROR(checks.AddSimplifiedStream(key->database, key->name));
+    for (bool goes_on = key->type == rdb::ValueType::kStream; goes_on;) {
       ASSIGN_OR_RETURN(const rdb::Row row, reader.NextRow());
-      if (row.empty() || WarnOfAmbiguousLength(key->database, key->name, row)) break;
+      if (row.empty()) break;
+      ASSIGN_OR_RETURN(goes_on, checks.CheckStreamRow(key->database, key->name, row));
     }
   }
 }
 
-Status WarnOfCollection(rdb::Product product, std::uint64_t database, std::string_view key,
-                        const types::Collection& collection, ModuleNotes& notes) {
-  notes.AddKey(rdb_keys::ValueTypeOf(collection.metadata.type), database, key);
-  if (collection.metadata.type != types::Type::kStream) return OkStatus();
-  if (rdb_keys::IsSimplifiedFor(collection, product)) WarnOfSimplifiedStream(database, key);
-  return types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
-    return !WarnOfAmbiguousLength(database, key, row);
-  });
-}
-
-// Prints the warnings about the key if it is a collection.
-Status WarnOfStoredKey(rdb::Product product, types::Records& records, const types::Record& stored,
-                       ModuleNotes& notes) {
+Status CheckStoredKey(types::Records& records, const types::Record& stored,
+                      RdbExportChecks& checks) {
   if (!stored.is_metadata) return OkStatus();
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
   const auto database = static_cast<std::uint64_t>(service::DatabaseOf(stored.key));
-  return WarnOfCollection(product, database, service::ClientKey(stored.key), collection, notes);
+  return checks.CheckCollection(database, service::ClientKey(stored.key), collection);
 }
 
-// Prints a note if a program that embeds the library has stored a key with the reserved prefix.
-Status NoteReservedKeys(DatabaseUse& db) {
+// Looks for a key with the reserved prefix, which a program that embeds the library may store.
+Status CheckReservedKeys(DatabaseUse& db, RdbExportChecks& checks) {
   const std::string first_database(service::PrefixOf(0, ""));
   std::string after_databases = first_database;
   after_databases.back() = service::kDatabases;
@@ -181,11 +121,7 @@ Status NoteReservedKeys(DatabaseUse& db) {
     options.upper = range.to;
     const Records at = db.Walk(options, ScanOrder::kForward, ServerRecords::kNone);
     RETURN_IF_ERROR(at.status());
-    if (!at.Valid()) continue;
-    Say("beach", "note: '" + EscapeBytes(at.key()) +
-                     R"(' and any other keys that start with \xff\xff are not exported, because )"
-                     "they belong to no database of a server; --format batches keeps them");
-    break;
+    if (at.Valid()) return checks.AddReservedKey(at.key());
   }
   return OkStatus();
 }
@@ -213,15 +149,14 @@ rdb::ByteSink NotingVersion(const rdb::ByteSink& file) {
 }  // namespace
 
 // SYNC gives the same file, but cannot tell its client why a scan has failed.
-Result<std::uint64_t> ExportShardsAsRdb(const Common& common, rdb::Product product,
+Result<std::uint64_t> ExportShardsAsRdb(const Common& common, RdbExportChecks& checks,
                                         const rdb::ByteSink& file, Progress& progress) {
   using Connection = std::unique_ptr<rdb_keys::ScanConnection>;
   ASSIGN_OR_RETURN(std::vector<int> databases, DatabasesWithKeys(*common.remote));
   ASSIGN_OR_RETURN(const IndexDefinitions indexes, IndexesOfServer(*common.remote));
-  ModuleNotes notes;
   for (const IndexDefinition& index : indexes) {
     databases.push_back(index.database);
-    notes.AddIndex();
+    RETURN_IF_ERROR(checks.AddIndex());
   }
   const auto connect = [&](int database) -> Result<Connection> {
     if (database != 0 && std::ranges::count(databases, database) == 0) return Connection();
@@ -232,30 +167,30 @@ Result<std::uint64_t> ExportShardsAsRdb(const Common& common, rdb::Product produ
   };
   std::uint64_t keys = 0;
   return rdb_keys::WriteScannedKeyspace(
-      connect, product, NotingVersion(file), [&](int database, rdb_keys::RemoteScan& at) -> Status {
+      connect, checks.product(), NotingVersion(file),
+      [&](int database, rdb_keys::RemoteScan& at) -> Status {
         progress.Show(++keys, 0, 0);
         if (!at.item().is_metadata) return OkStatus();
         ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-        const Status checked = WarnOfCollection(product, static_cast<std::uint64_t>(database),
-                                                at.item().key, collection, notes);
-        // No server loads a stream that has expired by now, so it needs no warning.
+        const Status checked =
+            checks.CheckCollection(static_cast<std::uint64_t>(database), at.item().key, collection);
+        // No server loads a stream that has expired by now, so it needs no check.
         return !checked.ok() && checked.error().code() == Code::kConflict ? OkStatus() : checked;
       });
 }
 
-Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, rdb::Product product,
+Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, RdbExportChecks& checks,
                                 const rdb::ByteSink& file, Progress& progress) {
   const rdb::ByteSink sink = NotingVersion(file);
-  if (common.remote != nullptr) return ExportServerAsRdb(common, product, sink, progress);
-  RETURN_IF_ERROR(NoteReservedKeys(db));
+  if (common.remote != nullptr) return ExportServerAsRdb(common, checks, sink, progress);
+  RETURN_IF_ERROR(CheckReservedKeys(db, checks));
   types::SnapshotRecords records(db.local());
   ASSIGN_OR_RETURN(const IndexDefinitions indexes, rdb_keys::ReadIndexDefinitions(records));
-  ModuleNotes notes;
-  if (!indexes.empty()) notes.AddIndex();
+  if (!indexes.empty()) RETURN_IF_ERROR(checks.AddIndex());
   std::uint64_t keys = 0;
-  return rdb_keys::WriteKeyspace(records, product, sink, [&](const types::Record& stored) {
+  return rdb_keys::WriteKeyspace(records, checks.product(), sink, [&](const types::Record& stored) {
     progress.Show(++keys, 0, 0);
-    return WarnOfStoredKey(product, records, stored, notes);
+    return CheckStoredKey(records, stored, checks);
   });
 }
 

@@ -14,7 +14,6 @@
 #include "base/try.h"
 #include "search/catalog.h"
 #include "service/keyspace.h"
-#include "tools/cli/exit_code.h"
 #include "types/direct_records.h"
 
 namespace beachdb::tools {
@@ -39,18 +38,20 @@ Result<std::optional<IndexDefinitions>> IndexesOfDatabase(Remote& server, int se
       database);
 }
 
-void WarnOfOmittedIndex(const IndexDefinition& index, std::string_view cause) {
-  Say("beach", fmt::format("warning: {} was not created: {}", index.Describe(), cause));
+Status OmitIndex(const IndexDefinition& index, std::string_view cause, Consent& consent) {
+  return consent.Ask(fmt::format("{} was not created: {}", index.Describe(), cause),
+                     "the keys are stored, so correct that and repeat the command");
 }
 
-void WarnOfOmittedAlias(const IndexDefinition& index, std::string_view alias,
-                        std::string_view cause) {
-  Say("beach", fmt::format("warning: the alias '{}' of {} was not created: {}", EscapeBytes(alias),
-                           index.Describe(), cause));
+Status OmitAlias(const IndexDefinition& index, std::string_view alias, std::string_view cause,
+                 Consent& consent) {
+  return consent.Ask(fmt::format("the alias '{}' of {} was not created: {}", EscapeBytes(alias),
+                                 index.Describe(), cause),
+                     "the keys are stored, so correct that and repeat the command");
 }
 
 constexpr std::string_view kOtherSchemaExists =
-    "the name belongs to another index; to replace that, run FT.DROPINDEX and load again";
+    "the name belongs to another index, which FT.DROPINDEX removes";
 
 bool IsRefusedRequest(const Error& error) {
   return error.code() == Code::kInvalidArgument || error.code() == Code::kNotSupported;
@@ -76,20 +77,16 @@ Result<IndexDefinitions> IndexesOfServer(Remote& server) {
   return all;
 }
 
-Status CreateIndexInDirectory(Db& db, const IndexDefinition& index) {
+Status CreateIndexInDirectory(Db& db, const IndexDefinition& index, Consent& consent) {
   types::DirectRecords records(db);
   ASSIGN_OR_RETURN(std::optional<search::Index> stored,
                    search::FindIndex(records, index.database, index.name));
-  if (stored && (stored->name != index.name || stored->schema.arguments != index.arguments)) {
-    WarnOfOmittedIndex(index, kOtherSchemaExists);
-    return OkStatus();
-  }
+  if (stored && (stored->name != index.name || stored->schema.arguments != index.arguments))
+    return OmitIndex(index, kOtherSchemaExists, consent);
   if (!stored) {
     ASSIGN_OR_RETURN(const auto others, search::ListIndexes(records, std::nullopt));
-    if (others.size() >= search::kIndexesMax) {
-      WarnOfOmittedIndex(index, fmt::format("the limit is {} indexes", search::kIndexesMax));
-      return OkStatus();
-    }
+    if (others.size() >= search::kIndexesMax)
+      return OmitIndex(index, fmt::format("the limit is {} indexes", search::kIndexesMax), consent);
     const std::vector<std::string_view> arguments(index.arguments.begin(), index.arguments.end());
     ASSIGN_OR_RETURN(search::Schema schema, search::Schema::Parse(arguments));
     ASSIGN_OR_RETURN(stored,
@@ -99,12 +96,13 @@ Status CreateIndexInDirectory(Db& db, const IndexDefinition& index) {
     ASSIGN_OR_RETURN(const auto named, search::FindIndex(records, index.database, alias));
     if (!named) RETURN_IF_ERROR(search::PutAlias(records, *stored, alias));
     if (named && named->id != stored->id)
-      WarnOfOmittedAlias(index, alias, "the name belongs to another index");
+      RETURN_IF_ERROR(OmitAlias(index, alias, "the name belongs to another index", consent));
   }
   return OkStatus();
 }
 
-Status CreateIndexOnServer(Remote& server, int selected, const IndexDefinition& index) {
+Status CreateIndexOnServer(Remote& server, int selected, const IndexDefinition& index,
+                           Consent& consent) {
   const auto call = [&](const Client::Words& words) {
     return CallInDatabase(server, selected, index.database, words);
   };
@@ -114,10 +112,9 @@ Status CreateIndexOnServer(Remote& server, int selected, const IndexDefinition& 
     if (!IsRefusedRequest(created.error())) return created;
     const Answer info = call({"FT.INFO", index.name});
     IndexDefinition present = IndexDefinition::FromInfo(index.database, index.name, info);
-    if (present.arguments != index.arguments) {
-      WarnOfOmittedIndex(index, info.status.ok() ? kOtherSchemaExists : created.error().message());
-      return OkStatus();
-    }
+    if (present.arguments != index.arguments)
+      return OmitIndex(index, info.status.ok() ? kOtherSchemaExists : created.error().message(),
+                       consent);
     present_aliases = std::move(present.aliases);
   }
   for (auto add = commands.begin() + 1; add != commands.end(); ++add) {
@@ -126,7 +123,7 @@ Status CreateIndexOnServer(Remote& server, int selected, const IndexDefinition& 
     const Status added = call(*add).status;
     if (added.ok()) continue;
     if (!IsRefusedRequest(added.error())) return added;
-    WarnOfOmittedAlias(index, alias, added.error().message());
+    RETURN_IF_ERROR(OmitAlias(index, alias, added.error().message(), consent));
   }
   return OkStatus();
 }

@@ -6,6 +6,7 @@
 #include "beachdb/result.h"
 #include "rdb_keys/index_definition.h"
 #include "tools/beach/remote.h"
+#include "tools/cli/consent.h"
 
 namespace beachdb::tools {
 
@@ -19,9 +20,10 @@ Status RestartIndexes(Db& db);
 Result<IndexDefinitions> IndexesOfServer(Remote& server);
 
 // These functions create an index and its aliases. They never replace an existing one. If that
-// differs, or if the server refuses the index, they print a warning and succeed.
-Status CreateIndexInDirectory(Db& db, const IndexDefinition& index);
+// differs, or if the server refuses the index, they ask `consent` to omit it.
+Status CreateIndexInDirectory(Db& db, const IndexDefinition& index, Consent& consent);
 // `selected` is the database of the connection.
-Status CreateIndexOnServer(Remote& server, int selected, const IndexDefinition& index);
+Status CreateIndexOnServer(Remote& server, int selected, const IndexDefinition& index,
+                           Consent& consent);
 
 }  // namespace beachdb::tools

@@ -18,6 +18,7 @@
 #include "text/numbers.h"
 #include "tools/beach/database.h"
 #include "tools/beach/load_target.h"
+#include "tools/cli/consent.h"
 #include "tools/cli/descriptor.h"
 #include "tools/cli/progress.h"
 #include "tools/import/chunk_sequence.h"
@@ -69,12 +70,14 @@ class AckLog {
 class Loader {
  public:
   // If `position` is not null, the loader saves its progress in that file, for use by --resume.
-  Loader(DatabaseUse& db, const Common& common, LoadInput& input, LoadPositionFile* position)
+  Loader(DatabaseUse& db, const Common& common, LoadInput& input, LoadPositionFile* position,
+         Consent consent)
       : db_(db),
         server_(common.remote),
         selected_(common.client.database),
         input_(input),
-        position_(position) {}
+        position_(position),
+        consent_(consent) {}
 
   Status OpenAckLog(const std::string& path) { return ack_log_.Open(path); }
 
@@ -165,10 +168,10 @@ class Loader {
     if (batch_.empty()) return {};
     const bool is_rdb = input_.format() == LoadFormat::kRdb;
     if (server_ == nullptr) {
-      RETURN_IF_ERROR(WriteToDirectory(db_.local(), batch_));
+      RETURN_IF_ERROR(WriteToDirectory(db_.local(), batch_, consent_));
     } else {
-      RETURN_IF_ERROR(is_rdb ? WriteToAllDatabases(*server_, batch_)
-                             : WriteToServer(*server_, selected_, batch_));
+      RETURN_IF_ERROR(is_rdb ? WriteToAllDatabases(*server_, batch_, consent_)
+                             : WriteToServer(*server_, selected_, batch_, consent_));
     }
     const Moment now{static_cast<std::uint64_t>(std::time(nullptr))};
     BatchReader reader(batch_.bytes());
@@ -194,6 +197,7 @@ class Loader {
   const int selected_;  // the database of --select
   LoadInput& input_;
   LoadPositionFile* position_;
+  Consent consent_;
   AckLog ack_log_;
   WriteBatch unit_;  // the operations of the current line, row or batch of the input
   WriteBatch batch_;
@@ -230,6 +234,9 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
   Progress progress(console, "checking ", "records");
   WriteBatch batch;
   ChunkSequence chunks;
+  // A column that --key has chosen may not be unique, and rows would then be lost.
+  const bool needs_unique_keys = whole && !arguments.source.key.empty() && !arguments.source.force;
+  RepeatedKeys keys;
   std::uint64_t records = 0;
   for (;;) {
     const auto more = input.Next();
@@ -255,9 +262,18 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
       return OkStatus();
     }
     records += batch.count();
+    if (BatchOp op; needs_unique_keys && BatchReader(batch.bytes()).Next(op)) keys.Add(op.key);
     batch.Clear();
     constexpr std::uint64_t kOften = 1024;
     if (records % kOften == 0) progress.Show(records, input.bytes_read(), input.total_bytes());
+  }
+  if (const std::uint64_t repeats = keys.Count(); repeats > 0) {
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format("{}: {}{} repeated a key and would replace an earlier one: give --key "
+                    "a unique column or field, or add --force to keep the last record of "
+                    "each key; nothing was stored",
+                    input.name(), keys.exact() ? "" : "about ", Counted(repeats, "record")));
   }
   return whole ? input.Rewind() : OkStatus();
 }
@@ -301,7 +317,8 @@ Outcome Load(const Common& common, const LoadArguments& arguments, Console& cons
   if (common.remote != nullptr) RETURN_IF_ERROR(common.remote->AllowSlotOrder());
   LoadPositionFile position = PositionFileOf(common);
   LoadPosition resumed_at;
-  Loader loader(db, common, input, arguments.resume ? &position : nullptr);
+  Loader loader(db, common, input, arguments.resume ? &position : nullptr,
+                Consent(arguments.source.force));
   if (!arguments.ack_log.empty()) RETURN_IF_ERROR(loader.OpenAckLog(arguments.ack_log));
   Status loaded;
   {

@@ -224,10 +224,11 @@ Status VisitIndexes(const WriteBatch& batch, const std::function<Status(IndexDef
 }
 
 // Like a key without a prefix, an index of database 0 goes to the selected database.
-Status CreateIndexesOnServer(Remote& server, int selected, const WriteBatch& batch) {
+Status CreateIndexesOnServer(Remote& server, int selected, const WriteBatch& batch,
+                             Consent& consent) {
   return VisitIndexes(batch, [&](IndexDefinition& index) {
     if (index.database == 0) index.database = selected;
-    return CreateIndexOnServer(server, selected, index);
+    return CreateIndexOnServer(server, selected, index, consent);
   });
 }
 
@@ -250,7 +251,7 @@ Status CopyOperation(const BatchOp& op, WriteBatch& batch) {
   return Error(Code::kInvalidArgument, "a batch with collections cannot have preconditions");
 }
 
-Status WriteToAllDatabases(Remote& server, const WriteBatch& batch) {
+Status WriteToAllDatabases(Remote& server, const WriteBatch& batch, Consent& consent) {
   std::map<int, std::vector<BatchOp>> puts;
   BatchReader reader(batch.bytes());
   for (BatchOp op; reader.Next(op);) {
@@ -263,7 +264,7 @@ Status WriteToAllDatabases(Remote& server, const WriteBatch& batch) {
   }
   for (const auto& [database, database_puts] : puts)
     RETURN_IF_ERROR(WriteToDatabase(server.client(), database, database_puts));
-  return CreateIndexesOnServer(server, 0, batch);
+  return CreateIndexesOnServer(server, 0, batch, consent);
 }
 
 Status DeleteFunctionIndex(Db& db) {
@@ -272,7 +273,7 @@ Status DeleteFunctionIndex(Db& db) {
   return db.DeleteRange(rdb_keys::kLibraryIndexBegin, rdb_keys::kLibraryIndexEnd);
 }
 
-Status WriteToDirectory(Db& db, const WriteBatch& batch) {
+Status WriteToDirectory(Db& db, const WriteBatch& batch, Consent& consent) {
   if (HasOperation(batch, PutsLibrary)) RETURN_IF_ERROR(DeleteFunctionIndex(db));
   if (!HasOperation(batch,
                     [](const BatchOp& op) { return op.kind == Kind::kPutMarked || PutsIndex(op); }))
@@ -288,11 +289,12 @@ Status WriteToDirectory(Db& db, const WriteBatch& batch) {
     }
   }
   RETURN_IF_ERROR(db.Write(records.batch()));
-  return VisitIndexes(
-      batch, [&](const IndexDefinition& index) { return CreateIndexInDirectory(db, index); });
+  return VisitIndexes(batch, [&](const IndexDefinition& index) {
+    return CreateIndexInDirectory(db, index, consent);
+  });
 }
 
-Status WriteToServer(Remote& server, int selected, const WriteBatch& batch) {
+Status WriteToServer(Remote& server, int selected, const WriteBatch& batch, Consent& consent) {
   // Only database 0 reserves the prefixes of the databases. Elsewhere they are part of the key.
   const auto is_elsewhere = [selected](const BatchOp& op) {
     return selected == 0 && PutsIntoOtherDatabase(op);
@@ -317,7 +319,7 @@ Status WriteToServer(Remote& server, int selected, const WriteBatch& batch) {
   RETURN_IF_ERROR(writer.Flush());
   for (const auto& [database, puts] : elsewhere)
     RETURN_IF_ERROR(WriteToDatabase(server.client(), database, puts));
-  return CreateIndexesOnServer(server, selected, batch);
+  return CreateIndexesOnServer(server, selected, batch, consent);
 }
 
 }  // namespace beachdb::tools

@@ -40,7 +40,8 @@ class Remote final : public rdb_keys::ScanConnection {
   Status ChooseShard(cluster::ShardNumber shard);
   // Works like Ask, for a command that accepts the arguments SHARD and a number.
   Result<Answer> AskEngine(Client::Words words);
-  // Lets a sharded cluster keep the order of this connection's pipelines only within each slot.
+  // Lets a sharded cluster keep the order of this connection's pipelines only within each slot. The
+  // dry run of sharding then also ignores its batches, so write them with WriteAcrossSlots.
   Status AllowSlotOrder();
   // Writes the batch atomically. If a sharded cluster refuses it because it spans slots, and it has
   // no preconditions, each of its operations becomes a write of its own.

@@ -71,10 +71,11 @@ void AddExport(CLI::App& app, CommandLine& line) {
       "  beach --db shells export --format jsonl --prefix user/ | jq .key\n"
       "  beach --connect localhost:6379 export dump.rdb\n"
       "  beach --db shells export rest.tsv --from conch\n\n"
-      "The export is a consistent snapshot in key order. tsv, jsonl and csv are text formats.\n"
-      "batches is a binary format with checksums and an end marker, so load detects truncation.\n"
-      "tsv and csv do not keep TTLs. FILE must not exist, and is durable when beach reports\n"
-      "success. To continue an interrupted export, give its last complete key to --from.\n\n"
+      "The export is a snapshot in key order. It holds all databases unless --select names one.\n"
+      "tsv, jsonl and csv are text formats. batches is a binary format with checksums and an end\n"
+      "marker, so load detects truncation. An export that would lose data, such as TTLs in tsv or\n"
+      "csv, is refused. FILE must not exist, and is durable when beach reports success. To\n"
+      "continue an interrupted export, give its last complete key to --from.\n\n"
       "rdb is the snapshot format of Redis 7 and Valkey. It holds all databases of a server, with\n"
       "their types and TTLs. FILE appears only when it is complete.");
   command->add_option("FILE", line.export_.file,
@@ -85,18 +86,21 @@ void AddExport(CLI::App& app, CommandLine& line) {
                 "checksummed), or rdb (for Redis); default: from the extension of FILE",
                 line.export_.format);
   AddBounds(*command, line.export_.from, line.export_.to, line.export_.prefix);
-  const CLI::Option* product = AddChoice(
-      *command, "--for",
-      Choices<rdb::Product>{{"redis", rdb::Product::kRedis}, {"valkey", rdb::Product::kValkey}},
-      "redis (default) or valkey: the server whose encoding of field TTLs an rdb file uses",
-      line.export_.product);
-  command->callback([&line, format, product] {
+  AddWord(*command, "--for", {"redis", "valkey"},
+          "redis or valkey: the server that must be able to load an rdb file; default: the "
+          "encoding of redis",
+          [&line](std::size_t i) {
+            line.export_.product = i == 0 ? rdb::Product::kRedis : rdb::Product::kValkey;
+          });
+  command->add_flag("--force", line.export_.force,
+                    "write the export although it loses data, and list the losses");
+  command->callback([&line, format] {
     if (format->count() == 0 && ContentByName(line.export_.file).compressed) {
       throw CLI::ValidationError("export does not compress: give --format in place of " +
                                  line.export_.file + ", and pipe it into the program that does");
     }
     if (format->count() == 0) line.export_.format = ByName(ExportFormats(), line.export_.file);
-    if (product->count() > 0 && line.export_.format != ExportFormat::kRdb)
+    if (line.export_.product && line.export_.format != ExportFormat::kRdb)
       throw CLI::ValidationError("--for applies only to the format rdb");
     line.run = [&line](Console& c) { return Export(line.common, line.export_, c); };
   });
@@ -163,6 +167,9 @@ void AddLoad(CLI::App& app, CommandLine& line) {
   AddColumns(*command, source);
   command->add_flag("--skip-unsupported", source.skip_unsupported,
                     "list and omit the data of an RDB file that BeachDB cannot store");
+  command->add_flag("--force", source.force,
+                    "load ambiguous input as its refusal describes, and omit the indexes that "
+                    "cannot be created");
   command->add_flag("--resume", line.load.resume,
                     "save the position, and continue an interrupted load --resume");
   command->add_flag("--sorted", line.load.sorted,
@@ -179,6 +186,7 @@ void AddLoad(CLI::App& app, CommandLine& line) {
     line.run = [&line, guess](Console& c) -> Outcome {
       LoadSource& input = line.load.source;
       input.into_server = line.common.remote != nullptr;
+      input.into_other_database = line.common.client.database != 0;
       if (guess && !input.hex) {
         ASSIGN_OR_RETURN(input.format, GuessFormat(input.path, input.skip_lines));
       }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "base/crc32c.h"
 #include "base/strings.h"
@@ -18,13 +19,15 @@
 #include "text/numbers.h"
 #include "text/record_text.h"
 #include "tools/import/chunk_json.h"
+#include "tools/import/expiry_unit.h"
 #include "tools/import/load_remedy.h"
 
 namespace beachdb::tools {
 namespace {
 
-constexpr std::string_view kNoFinalNewline =
-    "the last line has no newline; if the file was truncated, its last value is incomplete";
+constexpr std::string_view kAmbiguousTsvHeader = "key\tvalue";
+constexpr std::string_view kShortRow =
+    "the row is shorter than the first line; its last columns were taken as empty";
 
 std::uint64_t DefaultValueBytesMax() {
   static const std::uint64_t kBytes = service::Settings().max_value_size;
@@ -104,6 +107,28 @@ Result<std::string> KeyAndValueOf(std::string_view line, const CsvColumns& colum
                              columns.count, fields.size()));
   }
   return fmt::format("{}\t{}", fields[columns.key], fields[columns.value]);
+}
+
+// Returns whether a field of a TSV line starts like a path of Windows, such as C:\new, in which the
+// backslash would be read as an escape.
+bool HasWindowsPath(std::string_view line) {
+  const auto is_path = [](std::string_view field) {
+    return field.size() >= 4 && field[0] >= 'C' && field[0] <= 'H' && field.substr(1, 2) == ":\\" &&
+           field[3] != '\\';
+  };
+  return is_path(line) || is_path(line.substr(line.find('\t') + 1));
+}
+
+// Returns whether a JSON line has an expiry time in a field other than the two of `source`.
+bool HasUnusedExpiry(std::string_view line, const LoadSource& source) {
+  if (source.value.empty() || line.find("\"expires_at") == std::string_view::npos) return false;
+  const auto object = nlohmann::json::parse(line, nullptr, false);
+  const auto is_unused = [&](const char* name) {
+    const auto field = object.find(name);
+    return field != object.end() && field->is_number() && *field != 0 && source.key != name &&
+           source.value != name;
+  };
+  return is_unused("expires_at") || is_unused("expires_at_ms");
 }
 
 }  // namespace
@@ -229,15 +254,14 @@ Result<bool> LoadInput::NextLine() {
 std::optional<CsvColumns> TsvHeaderColumns(std::string_view line) {
   line = line.substr(0, line.find_last_not_of('\t') + 1);
   const auto found = ColumnsByName(line, "key", "value", "\t");
-  // Treat the exact line "key<tab>value" as a record, not as a header. New users often start by
-  // running `beach put key value`. An export of their database contains this line, and loading the
-  // export must restore the record.
-  if (!found.ok() || line == "key\tvalue") return std::nullopt;
+  if (!found.ok()) return std::nullopt;
   return *found;
 }
 
 void LoadInput::FindTsvColumns(std::string_view line) {
   if (source_.format != LoadFormat::kTsv || source_.hex || source_.no_header) return;
+  // A scan prints this very line after `beach put key value`, so CheckTsvLine asks what it is.
+  if (line == kAmbiguousTsvHeader) return;
   columns_ = TsvHeaderColumns(line);
   if (!columns_) return;
   blank_ = true;
@@ -276,6 +300,7 @@ Result<bool> LoadInput::NextRow() {
     blank_ = whole && row_.blank();
   }
   size_ = row_text_.size();
+  text_bytes_ += size_;
   return true;
 }
 
@@ -310,6 +335,19 @@ Status LoadInput::AddTo(WriteBatch& batch) {
   RETURN_IF_ERROR(AddUnitTo(batch));
   if (!source_.into_server && batch.bytes().size() > DefaultValueBytesMax())
     NoteLargeStrings(batch);
+  return source_.into_other_database && !source_.force ? CheckOneDatabase(batch) : OkStatus();
+}
+
+Status LoadInput::CheckOneDatabase(const WriteBatch& batch) const {
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (!service::IsClientKey(op.key) || service::DatabaseOf(op.key) == 0) continue;
+    return Error(Code::kInvalidArgument,
+                 fmt::format("the key '{}' belongs to database {}: remove --select, so that each "
+                             "key goes to its database, or add --force to keep the database's "
+                             "prefix as a part of the key",
+                             EscapeBytes(service::ClientKey(op.key)), service::DatabaseOf(op.key)));
+  }
   return OkStatus();
 }
 
@@ -350,10 +388,15 @@ Status LoadInput::AddRowTo(WriteBatch& batch) {
                              "contains a '{}' must be in quotes)",
                              columns_->count, fields.size(), columns_->separator));
   }
-  if (fields.size() < columns_->count)
-    Note("the row is shorter than the first line; its last columns were taken as empty");
+  const bool is_short = fields.size() < columns_->count;
   std::string_view row = row_text_;
-  if (has_export_header_ && !row.ends_with('\n')) Note(kNoFinalNewline);
+  if (!row.ends_with('\n')) {
+    const bool is_only_short_row = is_short && !notes_.contains(kShortRow);
+    // A closing quote ends the last field as clearly as a newline does.
+    if (is_only_short_row || !row.ends_with('"'))
+      RETURN_IF_ERROR(CheckMissingNewline(is_only_short_row));
+  }
+  if (is_short) Note(kShortRow);
   if (row.ends_with('\n')) row.remove_suffix(1);
   const std::size_t last_line = row.rfind('\n');
   if (last_line != std::string_view::npos && !has_export_header_ &&
@@ -362,10 +405,13 @@ Status LoadInput::AddRowTo(WriteBatch& batch) {
   }
   const std::string_view value =
       columns_->whole_row ? WithoutReturn(row) : std::string_view(fields[columns_->value]);
-  return AddRecordTo(batch, {CellText(fields[columns_->key]), CellText(value), std::nullopt});
+  TextRecord record;
+  ASSIGN_OR_RETURN(record.key, CellText(fields[columns_->key]));
+  ASSIGN_OR_RETURN(record.value, CellText(value));
+  return AddRecordTo(batch, record);
 }
 
-std::string LoadInput::CellText(std::string_view cell) {
+Result<std::string> LoadInput::CellText(std::string_view cell) {
   if (cell.starts_with(' ') || cell.ends_with(' '))
     Note("spaces around a key or value were stored as part of it");
   if (const std::string_view meant = CsvMeaning(cell); meant.size() != cell.size()) {
@@ -376,28 +422,36 @@ std::string LoadInput::CellText(std::string_view cell) {
             : "a leading apostrophe was kept; it is removed only below the header key,value");
   }
   if (IsUtf8(cell)) return std::string(cell);
-  Note(
-      "text that is not UTF-8 was converted from Windows-1252; convert another encoding first with "
-      "`iconv -f ENCODING -t UTF-8`");
+  RETURN_IF_ERROR(
+      Doubt("the text is not UTF-8, and is right only if it is Windows-1252",
+            "save the sheet as CSV UTF-8, convert it with `iconv -f ENCODING -t UTF-8`, "
+            "or add --force to read it as Windows-1252 (Western European)"));
   return FromWindows1252(cell);
 }
 
-void LoadInput::NoteTsvLine(std::string_view line) {
+Status LoadInput::CheckTsvLine(std::string_view line) {
   if (first_line_ == first_record_line_ && !source_.no_header && !columns_ &&
-      ColumnsByName(line, "key", "value", "\t").ok()) {
-    Note("this line looks like a header and was stored as a record; --format csv reads headers");
+      line == kAmbiguousTsvHeader) {
+    RETURN_IF_ERROR(Doubt("this line looks like a header, but may be a record",
+                          "add --format csv or --skip-lines if it is a header, or --no-header if "
+                          "it is a record"));
   }
   if (first_line_ == first_record_line_ && line.ends_with('\t')) {
     Note(
         "the first line has no value and may be a title; it was stored as a record, which "
         "--skip-lines avoids");
   }
-  for (const std::string_view path : {":\\n", ":\\t", ":\\r"}) {
-    if (line.find(path) == std::string_view::npos) continue;
-    Note(
-        "\\n, \\t or \\r was read as an escape; if it is part of a path, use --format csv "
-        "--no-header");
-  }
+  if (!HasWindowsPath(line)) return OkStatus();
+  return Doubt(
+      "a field looks like a path of Windows, but its backslash starts an escape",
+      "use --format csv --no-header, which has no escapes, or add --force to read \\n, \\t "
+      "and \\r as escapes");
+}
+
+Status LoadInput::Doubt(std::string_view finding, std::string_view remedy) {
+  if (!source_.force) return Error(Code::kInvalidArgument, fmt::format("{}: {}", finding, remedy));
+  Note(finding);
+  return OkStatus();
 }
 
 void LoadInput::Note(std::string_view text) {
@@ -447,14 +501,18 @@ Result<std::optional<std::string_view>> LoadInput::KeyToStore(std::string_view k
   return std::optional(key);
 }
 
-void LoadInput::NoteUnitOfExpiry(const TextRecord& record) {
-  const std::uint64_t second = record.expires_at_ms ? 0 : record.expires_at.value_or(0);
-  constexpr std::uint64_t kLooksLikeMilliseconds = 1'000'000'000'000;
-  if (second >= kLooksLikeMilliseconds && second < 10 * kLooksLikeMilliseconds) {
-    Note(
-        "expires_at was read as seconds but looks like milliseconds, which belong in "
-        "expires_at_ms");
+Status LoadInput::CheckUnitOfExpiry(const TextRecord& record) {
+  if (!record.expires_at_ms && LooksFinerThanSeconds(record.expires_at.value_or(0))) {
+    return Doubt("expires_at is in seconds, but this time looks like milliseconds or a finer unit",
+                 "put milliseconds into the field expires_at_ms, or add --force to keep the key "
+                 "for more than 30,000 years");
   }
+  if (!record.expires_at && LooksLikeSeconds(record.expires_at_ms.value_or(0))) {
+    return Doubt("expires_at_ms is in milliseconds, but this time looks like seconds",
+                 "put seconds into the field expires_at, or add --force to let the key expire in "
+                 "1970");
+  }
+  return OkStatus();
 }
 
 Status LoadInput::AddChunkTo(WriteBatch& batch, std::string_view line) {
@@ -463,7 +521,7 @@ Status LoadInput::AddChunkTo(WriteBatch& batch, std::string_view line) {
   const bool is_empty_key = record.key.empty() && !source_.skip_empty_keys;
   ASSIGN_OR_RETURN(const auto key, KeyToStore(is_empty_key ? kStoredEmptyKey : record.key));
   if (!key) return OkStatus();
-  NoteUnitOfExpiry(record);
+  RETURN_IF_ERROR(CheckUnitOfExpiry(record));
   constexpr std::uint64_t kMsMax = INT64_MAX;  // BEACH.IMPORT takes a signed number.
   const std::uint64_t ms =
       record.expires_at_ms.value_or(std::min(record.expires_at.value_or(0), kMsMax / 1000) * 1000);
@@ -474,19 +532,25 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
   ASSIGN_OR_RETURN(const auto stored_key, KeyToStore(record.key));
   if (!stored_key) return OkStatus();
   const std::string_view key = *stored_key;
+  RETURN_IF_ERROR(CheckUnitOfExpiry(record));
   if (record.expires_at_ms) return batch.PutExpiringMs(key, record.value, *record.expires_at_ms);
   // An expiry time of 0 means that the value never expires.
   const std::uint64_t second = record.expires_at.value_or(0);
   if (second == 0) return batch.Put(key, record.value);
-  NoteUnitOfExpiry(record);
   return batch.PutExpiring(key, record.value, second);
 }
 
-bool LoadInput::MayBeTruncatedExport() const {
+Status LoadInput::CheckMissingNewline(bool looks_cut) {
   // Assume that a file smaller than one disk block is complete. A full disk or an interrupted copy
   // cuts a file off at a block boundary, so a truncated file has at least one whole block.
   constexpr std::uint64_t kBlockBytes = 4096;
-  return !is_file() || (keys_ascend_ && std::max(total_bytes(), text_bytes_) >= kBlockBytes);
+  if (looks_cut || !is_file() || total_bytes() % kBlockBytes == 0 ||
+      (keys_ascend_ && std::max(total_bytes(), text_bytes_) >= kBlockBytes)) {
+    return Doubt("the last line has no newline, and may be cut short",
+                 "load a complete copy, or add --force if the line is whole");
+  }
+  Note("the last line has no newline; if the file was truncated, its last value is incomplete");
+  return OkStatus();
 }
 
 Status LoadInput::AddLineTo(WriteBatch& batch) {
@@ -501,16 +565,9 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
          line.find('\t') + 1 < line.size()) {
     line.remove_suffix(1);
   }
-  // If the last TSV line has no newline and the file may have been truncated, reject the line.
-  // Otherwise a value that was cut off would be loaded as if it were complete. JSON needs no such
-  // check, because a truncated JSON line fails to parse.
-  if (!line_.ended && source_.format == LoadFormat::kTsv && MayBeTruncatedExport()) {
-    return Error(Code::kInvalidArgument,
-                 "expected a newline at the end of the last line, found the end of the input: "
-                 "the line may be cut short; if it is whole try `sed '$a\\' FILE | beach load - "
-                 "--format tsv`");
-  }
-  if (!line_.ended && source_.format == LoadFormat::kTsv) Note(kNoFinalNewline);
+  // JSON needs no such check, because a truncated JSON line fails to parse.
+  if (!line_.ended && source_.format == LoadFormat::kTsv)
+    RETURN_IF_ERROR(CheckMissingNewline(/*looks_cut=*/false));
   const auto record = source_.format == LoadFormat::kTsv ? ParseTsvLine(line)
                       : source_.key.empty()
                           ? ParseJsonLine(line)
@@ -529,9 +586,11 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
     ASSIGN_OR_RETURN(const std::string value, FromHex(record->value));
     return AddRecordTo(batch, {key, value, std::nullopt});
   }
-  if (source_.format == LoadFormat::kTsv) NoteTsvLine(line);
-  if (!source_.value.empty() && line.find("\"expires_at") != std::string_view::npos) {
-    Note("the expiry time was ignored, because --key and --value take only two fields");
+  if (source_.format == LoadFormat::kTsv) RETURN_IF_ERROR(CheckTsvLine(line));
+  if (HasUnusedExpiry(line, source_)) {
+    RETURN_IF_ERROR(Doubt("the expiry time is ignored, because --key and --value take two fields",
+                          "name the fields key and value and omit both options, or add --force to "
+                          "store the key without a TTL"));
   }
   if (record->value_is_null) Note("a value of null was stored as the text null");
   return AddRecordTo(batch, *record);

@@ -3,7 +3,8 @@
 //
 // This class is not thread-safe. It holds only one unit in memory. For invalid input, it returns
 // kInvalidArgument with a message that gives the position, what was expected and what was found.
-// For common mistakes, the message also suggests a command that works.
+// For common mistakes, the message also suggests a command that works. Input that is probably
+// misread counts as invalid, unless LoadSource::force is set.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +53,9 @@ struct LoadSource {
   std::uint64_t skip_lines = 0;  // the number of lines above the header or the first record
   bool skip_empty_keys = false;
   bool skip_unsupported = false;  // applies only to RDB files
+  bool force = false;             // load ambiguous input instead of refusing it
   bool into_server = false;
+  bool into_other_database = false;  // --select names a database other than 0
 };
 
 class LoadInput {
@@ -114,16 +117,20 @@ class LoadInput {
   Status AddRowTo(WriteBatch& batch);
   Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
   Status AddChunkTo(WriteBatch& batch, std::string_view line);
-  void NoteUnitOfExpiry(const TextRecord& record);
+  Status CheckUnitOfExpiry(const TextRecord& record);
+  // Refuses the keys of an export of several databases, which cannot all go into one.
+  Status CheckOneDatabase(const WriteBatch& batch) const;
   // Returns the key under which a record is stored, or nullopt if the record is skipped.
   Result<std::optional<std::string_view>> KeyToStore(std::string_view key);
-  std::string CellText(std::string_view cell);
-  // Guesses why the input does not end in a newline. Returns true if the input was probably
-  // truncated, and false if a text editor probably omitted the newline. The function assumes
-  // truncation for a pipe. It also assumes truncation for a large file with sorted keys, because
-  // such a file is probably an export.
-  bool MayBeTruncatedExport() const;
-  void NoteTsvLine(std::string_view line);
+  Result<std::string> CellText(std::string_view cell);
+  // Guesses why the input does not end in a newline, which editors and spreadsheets often omit. It
+  // assumes truncation if the last record `looks_cut`, for a pipe, for a file of whole disk blocks,
+  // and for a large file with sorted keys, which is probably an export.
+  Status CheckMissingNewline(bool looks_cut);
+  Status CheckTsvLine(std::string_view line);
+  // Refuses the current line or row with both texts, or notes `finding` if the load is forced.
+  // `finding` must be a string literal.
+  Status Doubt(std::string_view finding, std::string_view remedy);
   // Records a warning about the current line or row, which Notes returns later. `text` must be a
   // string literal.
   void Note(std::string_view text);

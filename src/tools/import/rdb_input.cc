@@ -50,6 +50,7 @@ Status RdbInput::PutServerData(WriteBatch& batch) const {
 
 void RdbInput::Restart() {
   skipped_ = scripts_ = 0;
+  has_skipped_indexes_ = false;
   rdb::ReadOptions options;
   options.now_ms = now_ms_;
   options.on_unsupported = [this](const rdb::Unsupported& data) { return Skip(data); };
@@ -97,6 +98,13 @@ Result<bool> RdbInput::ReadPiece() {
                  fmt::format("{}; fetch a snapshot from a running Redis with `redis-cli --rdb`, "
                              "or load the file as it is with --skip-unsupported",
                              kAofBaseLacksWrites));
+  }
+  if (!has_skipped_indexes_ && !reader_->Warnings().empty()) {
+    has_skipped_indexes_ = true;
+    RETURN_IF_ERROR(Skip({.kind = rdb::Unsupported::Kind::kSearchData,
+                          .what = "search indexes in the private format of Redis (FT.CREATE can "
+                                  "build them again from the keys)",
+                          .offset = reader_->offset()}));
   }
   if (!more) RETURN_IF_ERROR(CheckEnd());
   return more;

@@ -71,6 +71,7 @@ class RdbInput {
   std::uint64_t scripts_ = 0;
   std::uint64_t stream_database_ = 0;
   bool is_aof_base_ = false;
+  bool has_skipped_indexes_ = false;
 };
 
 }  // namespace beachdb::tools

@@ -95,10 +95,15 @@ class Comparison {
     return true;
   }
 
-  // Reports the indexes of the source that `beachd` lacks. Those of Redis cannot be copied, so a
-  // missing one gets only a warning.
+  // Reports the indexes of the source that `beachd` lacks.
   Status CompareIndexes() {
-    ASSIGN_OR_RETURN(const auto expected, ListSearchIndexes(nodes_.all.front().connection));
+    const auto listed = ListSearchIndexes(nodes_.all.front().connection);
+    if (!listed.ok()) {
+      if (listed.error().code() != Code::kInvalidArgument) return listed.error();
+      Say("beach", "note: the search indexes were not compared: " + listed.error().message());
+      return OkStatus();
+    }
+    const IndexDefinitions& expected = *listed;
     if (expected.empty()) return OkStatus();
     ASSIGN_OR_RETURN(const std::unique_ptr<Remote> beachd, Remote::Connect(common_));
     ASSIGN_OR_RETURN(const IndexDefinitions found, IndexesOfServer(*beachd));
@@ -106,10 +111,8 @@ class Comparison {
       const auto same_name =
           std::ranges::find(found, index.RecordKey(), &IndexDefinition::RecordKey);
       const bool is_missing = same_name == found.end();
-      if (index.arguments.empty()) {
-        Say("beach", fmt::format("warning: {} {}", index.Describe(),
-                                 is_missing ? "is missing in BeachDB; create it with FT.CREATE"
-                                            : "exists, but its schema was not compared"));
+      if (index.arguments.empty() && !is_missing) {
+        Say("beach", "note: " + index.Describe() + " exists, but its schema was not compared");
       } else if (is_missing || *same_name != index) {
         const std::string fault =
             is_missing ? "it is missing in BeachDB" : "the schema or the aliases differ";

@@ -73,7 +73,8 @@ Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console&
   ASSIGN_OR_RETURN(RedisNodes nodes, RedisNodes::Connect(arguments.source));
   ASSIGN_OR_RETURN(const std::vector<MarkedSource> sources, MarkPrimaries(nodes));
   ScanSnapshot snapshot(nodes);
-  RETURN_IF_ERROR(snapshot.Start());
+  Consent consent(arguments.skip_unsupported, "--skip-unsupported");
+  RETURN_IF_ERROR(snapshot.Start(consent));
 
   FollowReport report(console,
                       common.json ? FollowReport::Format::kJson : FollowReport::Format::kText);

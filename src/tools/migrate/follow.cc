@@ -26,6 +26,7 @@
 #include "io/clock.h"
 #include "protocol/words.h"
 #include "service/time_units.h"
+#include "tools/cli/consent.h"
 #include "tools/import/rdb_input.h"
 #include "tools/migrate/command_batch.h"
 #include "tools/migrate/ending.h"
@@ -84,7 +85,7 @@ bool ContinuesHistory(const FollowPosition& copy, const ReplicaLink& link, std::
 
 // Redis does not replicate the settings that a new stream takes from these options, so such a
 // stream gets those of beachd. The check is optional, because Redis may refuse CONFIG.
-void WarnOfOtherIdmpOptions(RedisConnection& redis, Client& beachd) {
+Status CheckIdmpOptions(RedisConnection& redis, Client& beachd, Consent consent) {
   const auto value_in = [](const Answer& answer) {
     return answer.items.size() == 2 ? answer.items[1].bytes.value_or("") : "";
   };
@@ -92,14 +93,16 @@ void WarnOfOtherIdmpOptions(RedisConnection& redis, Client& beachd) {
     const Client::Words request = {"CONFIG", "GET", name};
     const Result<Answer> answer = redis.Ask(request);
     const std::string wanted = answer.ok() ? value_in(*answer) : "";
-    if (wanted.empty()) return;
+    if (wanted.empty()) break;
     const std::string found = value_in(beachd.Call(request));
     if (found.empty() || found == wanted) continue;
-    Say("beach",
-        fmt::format("warning: {0} is {1} in Redis and {2} in BeachDB, so a new stream remembers "
-                    "other messages of XADD IDMP than in Redis; set {0} to {1} on every node",
-                    name, EscapeBytes(wanted), found));
+    RETURN_IF_ERROR(consent.Ask(
+        fmt::format("{} is {} in Redis and {} in BeachDB, so a new stream remembers other messages "
+                    "of XADD IDMP than in Redis",
+                    name, EscapeBytes(wanted), found),
+        fmt::format("send CONFIG SET {} {} to BeachDB", name, EscapeBytes(wanted))));
   }
+  return OkStatus();
 }
 
 class Follower {
@@ -222,8 +225,10 @@ class Follower {
                    "its writers and use `beach copy`, which reads all primaries");
     }
     RETURN_IF_ERROR(CheckMayFinish(info));
-    if (!std::exchange(has_answered_, true))
-      WarnOfOtherIdmpOptions(connection, target_.remote().client());
+    if (!std::exchange(has_answered_, true)) {
+      RETURN_IF_ERROR(CheckIdmpOptions(connection, target_.remote().client(),
+                                       Consent(arguments_.skip_unsupported, "--skip-unsupported")));
+    }
     if (!has_claimed_) {
       ASSIGN_OR_RETURN(position_, target_.ReadPosition());
     }

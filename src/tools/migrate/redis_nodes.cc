@@ -129,13 +129,9 @@ Result<rdb_keys::IndexDefinitions> ListSearchIndexes(RedisConnection& redis) {
       if (selected.error().code() == Code::kInvalidArgument) break;
       return selected.error();
     }
-    const auto listed = rdb_keys::AskForIndexDefinitions(call, database);
-    if (!listed.ok()) {
-      if (listed.error().code() != Code::kInvalidArgument) return listed.error();
-      Say("beach", "warning: cannot list the search indexes: " + listed.error().message());
-    }
-    if (!listed.ok() || !*listed) break;
-    all.insert(all.end(), (*listed)->begin(), (*listed)->end());
+    ASSIGN_OR_RETURN(const auto listed, rdb_keys::AskForIndexDefinitions(call, database));
+    if (!listed) break;
+    all.insert(all.end(), listed->begin(), listed->end());
     // Redis has only one set of indexes, which it lists in every database.
     if (!all.empty() && all.back().arguments.empty()) break;
   }

@@ -40,8 +40,8 @@ Result<std::set<std::int64_t>> ListDatabases(RedisConnection& redis);
 // Returns whether the server has the command of a reading request, and allows it.
 bool Accepts(RedisConnection& redis, const Client::Words& request);
 
-// Returns the search indexes of all databases. If the server refuses to list them, the function
-// prints a warning. Only the definitions of BeachDB have arguments.
+// Returns the search indexes of all databases. Returns kInvalidArgument if the server refuses to
+// list them. Only the definitions of BeachDB have arguments.
 Result<rdb_keys::IndexDefinitions> ListSearchIndexes(RedisConnection& redis);
 
 struct ScanPage {

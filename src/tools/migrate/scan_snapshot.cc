@@ -38,7 +38,7 @@ std::string AboutDumpedKey(std::int64_t database, std::string_view key) {
 
 }  // namespace
 
-Status ScanSnapshot::Start() {
+Status ScanSnapshot::Start(Consent& consent) {
   for (RedisNode& node : nodes_.all) {
     ASSIGN_OR_RETURN(const auto databases, ListDatabases(node.connection));
     const bool has_absolute_ttls = Accepts(node.connection, {"PEXPIRETIME", "key"});
@@ -46,15 +46,24 @@ Status ScanSnapshot::Start() {
       parts_.push_back({&node.connection, database, has_absolute_ttls});
     RETURN_IF_ERROR(ReadLibraries(node.connection));
   }
-  ASSIGN_OR_RETURN(const auto indexes, ListSearchIndexes(nodes_.all.front().connection));
-  for (const rdb_keys::IndexDefinition& index : indexes) {
-    if (index.arguments.empty()) {
-      Say("beach", fmt::format("warning: {} is not copied, because Redis does not tell its "
-                               "definition; create it again with FT.CREATE",
-                               index.Describe()));
-    } else {
+  const auto add_gap = [this](const std::string& gap) {
+    gap_ += (gap_.empty() ? "" : ", and ") + gap;
+  };
+  const auto indexes = ListSearchIndexes(nodes_.all.front().connection);
+  if (!indexes.ok()) {
+    if (indexes.error().code() != Code::kInvalidArgument) return indexes.error();
+    add_gap("no search indexes were copied, because " + indexes.error().message());
+    return OkStatus();
+  }
+  for (const rdb_keys::IndexDefinition& index : *indexes) {
+    if (!index.arguments.empty()) {
       indexes_.push_back(index);
+      continue;
     }
+    RETURN_IF_ERROR(
+        consent.Ask(index.Describe() + " is not copied, because Redis does not tell its definition",
+                    "drop it there and create it again with FT.CREATE after the copy"));
+    add_gap(index.Describe() + " must be created again with FT.CREATE");
   }
   return OkStatus();
 }

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "beachdb/result.h"
+#include "tools/cli/consent.h"
 #include "tools/migrate/redis_nodes.h"
 
 namespace beachdb::tools {
@@ -23,11 +24,13 @@ class ScanSnapshot {
   // `nodes` must outlive this object.
   explicit ScanSnapshot(RedisNodes& nodes) : nodes_(nodes) {}
 
-  // Lists the databases, and reads the libraries and indexes. Call it once, before Read.
-  Status Start();
+  // Lists the databases, and reads the libraries and indexes. Call it once, before Read. It asks
+  // `consent` to omit the indexes of Redis.
+  Status Start(Consent& consent);
   // Reads the next bytes of the file. Returns their number, or 0 at its end.
   Result<std::size_t> Read(std::span<char> out);
-  // Returns a sentence that says why function libraries may be missing, or an empty string.
+  // Returns a sentence that says why function libraries or indexes may be missing, or an empty
+  // string.
   const std::string& gap() const { return gap_; }
 
  private:

@@ -49,6 +49,11 @@ if wait "$dry_run" || ! grep -q 'rename in database 0.*seconds ago.*sent: rename
 fi
 grep -q pipeline-order "$work/dry-run" || fail "the dry run misses the pipeline: $(cat "$work/dry-run")"
 
+says 1 "rename in database 0" start "$port" 4
+[[ $(beach_at 1 cluster status --json) != *'"sharding":'* ]] || fail "--yes has ignored the RENAME"
+stop_node 2  # A restart makes the member forget its requests.
+says 0 "redis-cli -p $port " start "$port"
+
 says 1 "NODES must be a number" start "$port" 2
 says 0 "Sharded: 4 shards" start "$port" 4
 [ "$(beach_at 4 get conch)" = spiral ] || fail "the new node does not serve the key"

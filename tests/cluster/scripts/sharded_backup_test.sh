@@ -42,7 +42,8 @@ head -n 300 "$work/records.tsv" > "$work/first.tsv"
 exits 0 'loaded 300' beach_at 1 load "$work/first.tsv"
 exits 0 'backup 1 in' beach_at 1 backup create "$work/repository"
 exits 0 'backup 1 in' beach_at 1 backup create "$work/backups" --download
-exits 0 'is sharded' beach_at 1 cluster shard --hash 0 --yes
+exits 1 'beach.download.*--force' beach_at 2 cluster shard --hash 0 --yes
+exits 0 'is sharded' beach_at 1 cluster shard --hash 0 --yes --force
 await_balance 3
 
 step "make, list, verify and prune backups"

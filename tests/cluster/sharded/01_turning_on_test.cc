@@ -51,25 +51,50 @@ SHARDED_TEST(TurningOnTest, OneNodeKeepsItsData) {
   ExpectSample(*this, 0);
 }
 
-SHARDED_TEST(TurningOnTest, AnIndexThatEscapesTheCheckIsDroppedWithAWarning) {
+SHARDED_TEST(TurningOnTest, TheLeaderRefusesToHashAnIndexThatTheCallerHasMissed) {
   Form(1);
-  ASSERT_EQ(Ask(0, "FT.CREATE late SCHEMA t TAG\nHSET d t a\nSELECT 1\nFT.CREATE i SCHEMA t TAG"),
-            "OK, 1, OK, OK");
+  ASSERT_EQ(Ask(0, "FT.CREATE late SCHEMA t TAG"), "OK");
   EXPECT_THAT(TryToOperate("SHARD 0"), HasSubstr("database 0 has the search index 'late'"));
 
-  // The command continues like this if its check has run before the first FT.CREATE.
+  // The command continues like this if its check has run before the FT.CREATE.
   cluster::Layout layout;
   layout.kinds[0] = cluster::Layout::kHashed;
   auto& root = dynamic_cast<cluster::ClusterNode&>(*ServiceOf(0).cluster);
   root.BeginSharding(layout);
-  WaitUntil("sharding has begun", [&] { return root.members().sharding.has_value(); });
+  Pass(2000);
+  EXPECT_FALSE(root.members().sharding.has_value());
+  EXPECT_EQ(Ask(0, "HSET d t a\nFT._LIST"), R"(1, ["late"])");
+  EXPECT_EQ(Ask(0, "FT.DROPINDEX late"), "OK");
   Shard();
-  AwaitSettled();
-  WaitUntil("the log names the index", [this] {
-    return node(0).logged.find("dropped the search index 'late'") != std::string::npos;
-  });
-  EXPECT_THAT(node(0).logged, testing::Not(HasSubstr("dropped the search index 'i'")));
-  EXPECT_EQ(Ask(0, "HGET d t\nSELECT 1\nFT._LIST"), R"("a", OK, ["i"])");
+}
+
+// Sends FT.CREATE `delay_ms` after the request for sharding, through another node.
+class IndexDuringSharding : public ShardedCluster {
+ public:
+  explicit IndexDuringSharding(std::uint64_t delay_ms) : ShardedCluster(SeedFromEnvironment(1)) {
+    RunChecked([&] {
+      Form(3);
+      RespClient admin = BeginSplit(kRootShard, Follower());
+      Pass(delay_ms);
+      const std::string created = Ask(Leader(), "FT.CREATE shells SCHEMA t TAG");
+      const std::string sharded = admin.Read();
+      is_created = created == "OK";
+      EXPECT_THAT(is_created ? sharded : created,
+                  HasSubstr(is_created ? "has the search index 'shells'" : "is hashed"));
+      EXPECT_EQ(Ask(0, "SET a 1\nFT._LIST"), is_created ? R"(OK, ["shells"])" : "OK, []");
+    });
+  }
+
+  bool is_created = false;
+};
+
+TEST(TurningOnTest, OfShardingAndAConcurrentIndexExactlyOneSucceeds) {
+  EXPECT_TRUE(IndexDuringSharding(0).is_created);
+  for (std::uint64_t delay_ms = 1; delay_ms <= 128; delay_ms *= 2) {
+    SCOPED_TRACE(delay_ms);
+    const IndexDuringSharding run(delay_ms);
+  }
+  EXPECT_FALSE(IndexDuringSharding(256).is_created);
 }
 
 SHARDED_TEST(TurningOnTest, ThreeNodesEndWithFourShards) {

@@ -80,8 +80,7 @@ class DocumentsTest(MigrationTest):
                 self.assertEqual("only BeachDB loads this file" in notes, kind == "rdb")
                 target("FLUSHALL")
                 self.beach("--connect", target.socket, "load", file)
-                whole = kind == "rdb" or name == "closed"
-                self.assertEqual(self.values(target), {k: v for k, v in expected.items() if whole or k[0] == 0}, file)
+                self.assertEqual(self.values(target), expected, file)
             self.beach("--db", kind, "load", f"closed.{kind}")
             self.beach("--db", kind, "verify")
             self.beach("diff", "source", kind)
@@ -122,7 +121,8 @@ class DocumentsTest(MigrationTest):
             self.assertIn(cause, self.beach("--db", "data", "load", "bad.rdb", code=2))
             self.assertIn(cause, self.beach("--db", "skipped", "load", "bad.rdb", "--skip-unsupported"))
         (self.work / "good.rdb").write_bytes(rdb(*good))
-        self.assertIn("create each index again", self.beach("--db", "data", "load", "good.rdb"))
+        self.assertIn("search indexes", self.beach("--db", "data", "load", "good.rdb", code=2))
+        self.assertIn("create each index again", self.beach("--db", "data", "load", "good.rdb", "--skip-unsupported"))
         self.assertEqual(self.beach("--db", "data", "get", "--raw", "doc"), '{"a":2.0,"b":"é"}')
         self.beach("diff", "data", "skipped")
         self.beach("--db", "data", "export", "back.rdb")
@@ -171,7 +171,7 @@ class DocumentsTest(MigrationTest):
             expiry(1000) + module_key(b"doc:expired", b'{"kind":"shell"}'),
             expiry(FUTURE_MS) + module_key(b"doc:expiring", b'{"kind":"kelp"}'),
         )
-        follower = self.follow(source, target)
+        follower = self.follow(source, target, "--skip-unsupported")
         source.replicate(commands("SELECT 0", "FT._CREATEIFNX docs " + " ".join(SCHEMA), "JSON.NUMINCRBY doc:1 $.n 2"))
         follower.catch_up()
         self.assertIn("create each index again", follower.output())
@@ -190,7 +190,8 @@ class DocumentsTest(MigrationTest):
                 *("FT._ALIASADDIFNX latest docs", "SELECT 15", "JSON.SET doc:1 $ [15]"),
             )
         )
-        self.assertIn("safe to switch", self.beach("--connect", target.socket, "follow", source.socket, "--finish"))
+        finish = ("--connect", target.socket, "follow", source.socket, "--finish", "--skip-unsupported")
+        self.assertIn("has skipped 1 item of", self.beach(*finish))
         self.assertEqual(source.snapshots_sent, 1, "a new snapshot would hide a repeated write")
         self.assertEqual(target("JSON.GET", "doc:1"), b'{"kind":"shell","n":6,"a":[1,2],"s":"xy","b":false,"o":{}}')
         self.assertEqual(json.loads(target("JSON.GET", "doc:large")), {**large, "kind": "kelp"})
@@ -228,7 +229,7 @@ class DocumentsTest(MigrationTest):
         connect = ("--connect", target.socket)
         self.add_indexes(source)
         self.assertIn("--replace", self.beach("--connect", source.socket, "copy", target.socket, code=2))
-        self.assertIn("'docs' is not exported", self.beach("--db", "source", "export", "a.tsv"))
+        self.assertIn("'docs' is not exported", self.beach("--db", "source", "export", "a.tsv", code=2))
         self.fill(source)
         for kind in ("rdb", "batches", "jsonl"):
             self.beach("--db", "source", "export", f"all.{kind}")
@@ -242,7 +243,7 @@ class DocumentsTest(MigrationTest):
         self.beach(*connect, "--select", 3, "load", "one.jsonl")
         self.assertEqual(found(target, "latest", 3), 2)
         target("FT.ALTER", "docs", "SCHEMA", "ADD", "$.n", "NUMERIC")
-        self.assertIn("belongs to another index", self.beach(*connect, "load", "all.rdb"))
+        self.assertIn("belongs to another index", self.beach(*connect, "load", "all.rdb", code=2))
         self.assertIn("the schema or the aliases differ", self.beach(*connect, "compare", source.socket, code=1))
         self.beach(*connect, "copy", source.socket, "--replace")
         self.assertIn("no differences", self.beach(*connect, "compare", source.socket))
@@ -298,7 +299,8 @@ class DocumentsTest(MigrationTest):
         self.beach(*connect, "cluster", "status", "--wait", 100, "--balanced")
         self.fill(source)
         self.add_indexes(source)
-        self.assertIn("'docs' in database 0 was not created", self.beach(*connect, "copy", source.socket))
+        self.assertIn("'docs' in database 0 was not created", self.beach(*connect, "copy", source.socket, code=2))
+        self.assertIn("finished, but", self.beach(*connect, "copy", source.socket, "--replace", "--skip-unsupported"))
         self.beach(*connect, "export", "shards.rdb")
         self.beach("--db", "back", "load", "shards.rdb")
         for server in (target, self.beachd("back")):

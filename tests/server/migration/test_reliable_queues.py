@@ -45,12 +45,15 @@ class ReliableQueuesTest(MigrationTest):
         target("XCFGSET", "s", "IDMP-DURATION", 5)
         self.assertIn("idmp-duration", self.beach("--connect", target.socket, "compare", source.socket, code=1))
 
-    def test_follow_warns_of_options_that_new_streams_would_not_share(self) -> None:
+    def test_follow_refuses_options_that_new_streams_would_not_share(self) -> None:
         source, target = self.source(), self.beachd()
         source("CONFIG", "SET", "stream-idmp-maxsize", 300)
-        said = self.beach("--connect", target.socket, "follow", source.socket, "--finish")
+        finish = ("--connect", target.socket, "follow", source.socket, "--finish")
+        said = self.beach(*finish, code=2)
         self.assertIn("stream-idmp-maxsize is 300 in Redis and 100 in BeachDB", said)
         self.assertNotIn("stream-idmp-duration", said)
+        target("CONFIG", "SET", "stream-idmp-maxsize", 300)
+        self.assertIn("safe to switch", self.beach(*finish))
 
     def test_a_rewritten_append_only_file_is_loaded(self) -> None:
         source = self.source("--appendonly", "yes", "--aof-use-rdb-preamble", "no")
@@ -76,10 +79,14 @@ class ReliableQueuesTest(MigrationTest):
         server = self.beachd()
         self.fill(server)
         warning = "the stream 's' in database 0 loses"
-        self.assertIn(warning, self.beach("--connect", server.socket, "export", "server.rdb", "--for", "valkey"))
+        export = ("--connect", server.socket, "export", "server.rdb", "--for", "valkey")
+        self.assertIn(warning, self.beach(*export, code=2))
+        self.assertIn(warning, self.beach(*export, "--force"))
         server("XCLAIM", "s", "g", "", 0, self.ids[1])
         server.kill()
-        self.assertIn(warning, self.beach("--db", "beachd", "export", "directory.rdb", "--for", "valkey"))
+        export = ("--db", "beachd", "export", "directory.rdb", "--for", "valkey")
+        self.assertIn(warning, self.beach(*export, code=2))
+        self.assertIn(warning, self.beach(*export, "--force"))
         for name in ("server", "directory"):
             valkey = self.redis(name, program="VALKEY")
             self.assertEqual(valkey("XAUTOCLAIM", "s", "g", "d", 9_000_000, 0, "JUSTID")[1], self.ids[::2])

@@ -145,9 +145,11 @@ class SnapshotTest(MigrationTest):
         server = self.beachd()
         server("XADD", "harmless", "1-0", "a", "x" * 16_377)
         server("XADD", "ambiguous", "1-0", "a", "x" * 16_378, database=3)
-        online = self.beach("--connect", server.socket, "export", "online.rdb")
+        for origin in (("--connect", server.socket), ("--db", "beachd")):
+            self.assertIn("'ambiguous' in database 3", self.beach(*origin, "export", "refused.rdb", code=2))
+        online = self.beach("--connect", server.socket, "export", "online.rdb", "--force")
         server.kill()
-        for said in (online, self.beach("--db", "beachd", "export", "offline.rdb")):
+        for said in (online, self.beach("--db", "beachd", "export", "offline.rdb", "--force")):
             self.assertRegex(said, "(?s)exported 2 records.*'ambiguous' in database 3")
             self.assertNotIn("harmless", said)
 

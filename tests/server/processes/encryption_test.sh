@@ -34,7 +34,8 @@ check "a late key file keeps no client out" "$secret" remote get secret
 cp old.key late.key
 await_line log 'has base 1'
 check "a server with a key writes no repository" "*cannot be encrypted*<exit 2>" remote backup create "$work/plain"
-check "a plain download warns" "*this backup is not: add --key-file*" remote backup create unprotected --download
+check "a plain download is refused" "*this backup is not; add --key-file*<exit 2>" remote backup create unprotected --download
+check "unless it is forced" "*warning: *backup 1 in*" remote backup create unprotected --download --force
 remote backup create downloads --download --key-file old.key > /dev/null
 
 check "a rotation adds a key" "kept the key * added the key *" beach backup rotate-key archive --key-file <(cat old.key new.key)

@@ -16,14 +16,16 @@ check "another pop" second ask LPOP q
 check "receipts are no keys" 1 ask DBSIZE
 check "the server verifies them" "all is well*" remote verify --deep
 for format in jsonl rdb; do
-  check "an export from the server as $format" "$note exported 1 record*" remote export "remote.$format"
+  check "an export from the server as $format is refused" "$note--force*<exit 2>" remote export "remote.$format"
+  check "unless it is forced" "$note exported 1 record*" remote export "remote.$format" --force
 done
 check "SYNC logs their number" "*omits the jobs of 2 open receipts*" cat log
 remote backup create "$work/repository" > /dev/null
 stop_beachd
 
 for format in jsonl batches rdb; do
-  check "an export of the directory as $format" "$note exported 1 record*" beach --db db export "local.$format" --format "$format"
+  check "an export of the directory as $format is refused" "$note--force*<exit 2>" beach --db db export "local.$format"
+  check "unless it is forced" "$note exported 1 record*" beach --db db export "local.$format" --force
   beach --db "$format" load "local.$format" > /dev/null
   check "it has only the waiting job" "q  (list of 1 element) third" beach --db "$format" scan
 done

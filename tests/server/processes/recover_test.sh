@@ -6,7 +6,7 @@
 cli() { redis-cli -p "$port" "$@"; }
 run() { cli > /dev/null; }
 recover() { beach backup recover archive --connect "127.0.0.1:$port" "$@"; }
-contents() { beach --connect "127.0.0.1:$port" export --format jsonl 2> /dev/null | cksum; }
+contents() { beach --connect "127.0.0.1:$port" --select 0 export --format jsonl --force 2> /dev/null | cksum; }
 position() {  # Prints the position of the present state, once it is archived.
   local answer
   until mapfile -t answer < <(cli BEACH.ARCHIVED 0) && [ "${answer[3]}" = 0 ]; do :; done

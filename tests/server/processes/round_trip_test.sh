@@ -29,19 +29,18 @@ for format in tsv csv jsonl batches; do
   if [ $format = csv ]; then input=text.jsonl; fi
   if [ $format = csv ] || [ $format = tsv ]; then view=hex; fi # these formats hold no TTL
   beach --db "from-$format" load $input > /dev/null 2>&1
-  beach --db "from-$format" export "local.$format" > /dev/null 2>&1
+  beach --db "from-$format" export "local.$format" --force > /dev/null 2>&1
   check "$format loads" "*loaded*" beach --db "to-$format" load "local.$format"
   check "$format is unchanged" "" diff <(beach --db "from-$format" scan --format $view) <(beach --db "to-$format" scan --format $view)
 
   redis-cli -p "$port" FLUSHALL > /dev/null
   remote load $input > /dev/null 2>&1
   redis-cli -p "$port" SET "" empty PXAT 4000000000123 > /dev/null
-  remote export "remote.$format" > /dev/null 2>&1
+  remote export "remote.$format" --force > /dev/null 2>&1
   check "$format loads into a server" "*loaded*" remote --select 5 load "remote.$format"
   check "$format is unchanged there" "" diff <(remote scan --format $view) <(remote --select 5 scan --format $view)
 done
 
-check "an export names the databases that it leaves out" "*--select: 5*" remote export part.json
 check "a Redis URL" "* records*" beach --connect "redis://127.0.0.1:$port" count
 check "a served directory" "*use --connect*<exit 5>" beach --db served put a b
 check "and its backup" "*use --connect*server runs <exit 5>" beach --db served backup create backups

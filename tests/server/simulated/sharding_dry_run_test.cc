@@ -44,6 +44,8 @@ FAKE_CLUSTER_TEST(ShardingDryRunTest, ItListsTheRefusedRequestsFromBeforeItsStar
   EXPECT_TRUE(sharding.requests.empty());
 
   Ask("RENAME e f");
+  EXPECT_THAT(Ask("BEACH.CLUSTER SHARD 0 DRY-RUN NOW"),
+              ContainsRegex(R"("example":"rename e f",[^}]*"seconds_ago":0,)"));
   EXPECT_THAT(ReportOf(*this, {0}).refused,
               ContainsRegex(R"("count":3,"example":"rename e f",[^}]*"seconds_ago":0,)"));
 }

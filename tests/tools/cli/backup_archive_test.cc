@@ -162,10 +162,11 @@ TEST_F(BeachArchiveTest, AStateThatIsTooOldOrInTheFutureFailsTheCheck) {
     ExpectRefusal(2, "such as 90s", "verify", {"--max-age", age});
 }
 
-TEST_F(BeachArchiveTest, AnEndInAGapGivesAWarningAndAnEndedTimelineIsRemoved) {
+TEST_F(BeachArchiveTest, AnEndInAGapNeedsForceAndAnEndedTimelineIsRemoved) {
   model.Gap();
   EXPECT_THAT(Backup("list").out, HasSubstr("to the next base"));
-  EXPECT_THAT(Backup("restore", {target}).err, HasSubstr("warning: the writes after"));
+  ExpectRefusal(2, "the archive lacks the writes after", "restore", {target});
+  EXPECT_THAT(Backup("restore", {target, "--force"}).err, HasSubstr("warning: the writes after"));
   ExpectRefusal(2, "no newer timeline", "prune", {"--timeline", "00000000000000a1"});
   const archive::ModelLog next(SystemEnvironment(), *store, folder.Path("next"), {0xb2, 0},
                                archive::SourceKind::kServer, model.now_ms() + 1);

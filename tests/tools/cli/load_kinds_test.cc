@@ -123,7 +123,7 @@ TEST_F(LoadKindsTest, OtherKindsAreRefusedWithWhatToType) {
     const char* said;
   } kCases[] = {
       {"a truncated export", "conch\tspiral\nwhelk\t" + std::string(4096, 'v'), kTsv,
-       "sed '$a\\' FILE"},
+       "add --force if the line is whole"},
       {"three columns", "conch\tspiral\t12\n", kTsv, "found 2 tabs; --format csv"},
       {"backslashes", "unc\t\\\\server\\share\n", kTsv, "sed 's/\\\\/\\\\\\\\/g' FILE"},
       {"CSV", "conch,spiral\n", kTsv, "found no tab; --format csv"},

@@ -10,9 +10,15 @@ load() {
   beach --db db load "$1" "${@:3}" > /dev/null && beach --db db scan --format tsv | tr '\t' =
 }
 
+# doubted NAME REFUSAL RECORDS FILE CONTENT [OPTION...] checks a file that only --force loads.
+doubted() {
+  check "$1 is refused" "*$2*--force*nothing was stored*<exit 2>" load "${@:4}"
+  check "$1 is loaded with --force" "*$3" load "${@:4}" --force
+}
+
 check "a stray quote" "*a.csv:2: text follows the closing quote (line 4)*<exit 2>" load a.csv 'key,value\n1,"Heroes\n2,Low\n3,12" mix\n'
 check "two stray quotes" "*a.csv:2: a quoted field spans*" load a.csv 'key;value\n1;"Heroes\n2;12"\n'
-check "Windows-1252" "*Windows-1252* Müller=5€" load a.csv 'key,value\r\nM\xfcller,5\x80\r\n'
+doubted "Windows-1252" "not UTF-8" "Müller=5€" a.csv 'key,value\r\nM\xfcller,5\x80\r\n'
 check "a short row" "*shorter* a=1 b=2" load a.csv 'key,value,more\na,1,x\nb,2\n'
 check "a row without its value" "*a.csv:2: expected 2 columns*<exit 2>" load a.csv 'key,value\na\n'
 check "a foreign apostrophe" "*kept* 1='@home'" load a.csv "id,title\n1,'@home'\n" --key id --value title
@@ -23,7 +29,12 @@ check "a separator" "a=1,5" load a.csv 'a;1,5\n' --no-header --separator ';'
 check "column numbers" "b=c" load a.csv 'a;b;c\n' --no-header --key 2 --value 3
 check "an empty key" "*a.csv:2: the key (column 'id') is empty*<exit 2>" load a.csv 'id,value\n,1\nb,2\n' --key id
 check "is skipped on request" "*skipped (1 row) b=2" load a.csv 'key,value\n,1\nb,2\n' --skip-empty-keys
-check "a header in TSV" "*looks like a header*" load a.tsv 'key\tvalue\na\t1\n'
+check "a header in TSV" "*looks like a header*<exit 2>" load a.tsv 'key\tvalue\na\t1\n'
+check "is skipped on request" "a=1" load a.tsv 'key\tvalue\na\t1\n' --skip-lines 1
+check "or is a record" "a=1 key=value" load a.tsv 'key\tvalue\na\t1\n' --no-header
+beach --db db delete a > /dev/null
+check "as in an export" "*row) key=value" load b.tsv "$(beach --db db export - --format tsv)\n"
+doubted "a column that is not unique" "1 record repeated a key" "a=2" a.csv 'id,v\na,1\na,2\n' --key id --value v
 check "a capitalised header in TSV" "*read as a header*row) a=1" load a.tsv 'Key\tValue\na\t1\n'
 check "swapped columns in TSV" "*read as a header* a=1 b=" load a.tsv '\nValue\tKey\r\n1\ta\r\n\tb\r\n'
 check "an extra column in TSV" "*read as a header* a=1 b=" load a.tsv 'key\tsize\tvalue\na\t7\t1\t\nb\t\t\n'
@@ -37,11 +48,21 @@ check "a truncated export that compresses well" "*may be cut short*<exit 2>" bea
 load a.tsv 'value\tkey\nw\t"1\n' --no-header > /dev/null 2>&1
 check "an export that begins like a header" '*value=key w="1' load b.tsv "$(beach --db db export - --format tsv)\n"
 check "a truncated pipe" "*may be cut short*<exit 2>" beach --db db load <(printf 'b\t1\na\t2') --format tsv
-check "a truncated CSV export" "*has no newline* a=1" load a.csv 'key,value\na,1'
+check "a small CSV file without a final newline" "*has no newline* a=1" load a.csv 'key,value\na,1'
+rows=$(seq 1000 3000 | sed 's/$/,x/')
+doubted "a truncated CSV export" "may be cut short" "3000=x" a.csv "key,value\n$rows"
+doubted "a truncated table" "may be cut short" "3000=x" a.csv "id,v\n$rows" --key id --value v
+doubted "a last row that alone is short" "may be cut short" "b=2" a.csv 'key,value,more\na,1,x\nb,2'
+doubted "a file of whole blocks" "may be cut short" "b=1" a.csv "key,value\nb,1\na,$(printf '%04080d' 0)"
+check "a last row that ends with its quote" "* z=1" load a.csv "key,value\n$rows\nz,\"1\""
+check "a large unsorted table without a final newline" "* z=1" load a.csv "key,value\nz,1\n$rows"
+check "a truncated CSV pipe" "*may be cut short*<exit 2>" beach --db db load <(printf 'key,value\na,1') --format csv
 check "a title in TSV" "*may be a title*" load a.tsv 'Report\t\na\t1\n'
 check "empty last columns in TSV" "a=1 b=" load a.tsv 'a\t1\t\nb\t\t\n'
-check "an ignored TTL" "*expiry time was ignored*" load a.jsonl '{"k":"a","v":"1","expires_at":5}\n' --key k --value v
-check "a Windows path in TSV" "*read as an escape*" load a.tsv 'a\tC:\\new\n'
+doubted "an ignored TTL" "expiry time is ignored" "a=1" a.jsonl '{"k":"a","v":"1","expires_at":5}\n' --key k --value v
+check "no TTL to ignore" "a=1" load a.jsonl '{"k":"a","v":"1","expires_at":null}\n' --key k --value v
+doubted "a Windows path in TSV" "path of Windows" 'a=C:?new' a.tsv 'a\tC:\\new\n'
+check "an escaped path, and a line that ends with a colon" 'a=C:??new b=to:?nAda' load a.tsv 'a\tC:\\\\new\nb\tto:\\nAda\n'
 check "JSON values" 'a=12345678901234567890123.50 b={"x": \["}",null]} c=text' load a.ndjson \
   '{"value": 12345678901234567890123.50 ,"key":"a"}\n{"key":"b","value":{"x": ["}",null]}}\n{"key":"c","value":"text"}\n'
 for time in null 4000000000.0 4e9; do
@@ -55,7 +76,13 @@ for content in 'a\t1\n' 'Key\tValue\na\t1\n' 'key;value\na;1\n' '{"key":"a","val
 done
 { printf 'large\t'; head -c $((64 * 1024 * 1024 + 1)) /dev/zero | tr '\0' x; echo; } > large.tsv
 check "a string that a server would refuse" "*'large'*max-value-size*" beach --db large load large.tsv
-check "milliseconds as seconds" "*looks like milliseconds*" load a.jsonl '{"key":"a","value":"1","expires_at":1900000000000}\n'
+for time in 1900000000000 1900000000000000; do
+  check "$time seconds in a collection" "*looks like milliseconds*<exit 2>" load a.jsonl \
+    "{\"key\":\"a\",\"type\":\"set\",\"elements\":[\"1\"],\"expires_at\":$time}\n"
+  doubted "$time seconds" "looks like milliseconds" "a=1" a.jsonl "{\"key\":\"a\",\"value\":\"1\",\"expires_at\":$time}\n"
+  check "but their export loads" "a=1" load b.jsonl "$(beach --db db export - --format jsonl)\n"
+done
+doubted "seconds as milliseconds" "looks like seconds" "already expired*" a.jsonl '{"key":"a","value":"1","expires_at_ms":1900000000}\n'
 check "an expired record" "*1 record had already expired*" load a.jsonl '{"key":"a","value":"1","expires_at":5}\n'
 for content in 'a\t1\n' 'key;value\na;1\n' '{"key":"a","value":1}\n'; do
   check "the format of $content" "a=1" load a.txt "$content"

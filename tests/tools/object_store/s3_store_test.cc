@@ -286,6 +286,7 @@ TEST_F(S3StoreTest, ALastingErrorIsNotRetriedAndNamesItsRemedy) {
        Code::kInvalidArgument, "not in the region eu-north-1: set AWS_REGION=ap-south-1"},
       {ErrorBytes(403, "RequestTimeTooSkewed", "", "Date: Thu, 01 Jan 2026 00:00:00 GMT\r\n"),
        Code::kIoError, "its time is Thu, 01 Jan 2026 00:00:00 GMT: synchronise the clock"},
+      {ErrorBytes(403, "InvalidObjectState"), Code::kInvalidArgument, "cold storage class"},
       {ErrorBytes(501, "NotImplemented"), Code::kInvalidArgument, "conditional writes"},
       {ErrorBytes(507, "StorageFull"), Code::kNoSpace, "free some space"},
       {ErrorBytes(403, "QuotaExceeded"), Code::kNoSpace, "raise its quota"},

@@ -49,6 +49,10 @@ constexpr struct {
     {"SignatureDoesNotMatch",          kWrongKeys},
     {"ExpiredToken",                   kExpiredKeys},
     {"TokenRefreshRequired",           kExpiredKeys},
+    {"InvalidObjectState",   {Code::kInvalidArgument, Retry::kNever,
+                              "the object is in a cold storage class, such as Glacier: bring it "
+                              "back with `aws s3api restore-object`, and exclude this prefix from "
+                              "the bucket's lifecycle rules and archive tiers"}},
     {"NoSuchBucket",         {Code::kInvalidArgument, Retry::kNever,
                               "create the bucket, or check its name and the endpoint"}},
     {"RequestTimeTooSkewed", {Code::kIoError, Retry::kNever,

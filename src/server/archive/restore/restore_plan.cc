@@ -275,10 +275,10 @@ const LogSurvey* FindTimelineAfterTime(std::span<const LogSurvey> logs, const Re
   return nullptr;
 }
 
-std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const RestorePlan& plan,
-                                        const RestoreRequest& request) {
-  std::vector<std::string> warnings;
-  if (request.base || request.position) return warnings;
+void AddWarnings(std::span<const LogSurvey> logs, const RestoreRequest& request,
+                 RestorePlan& plan) {
+  std::vector<std::string>& warnings = plan.warnings;
+  if (request.base || request.position) return;
   for (const LogSurvey& log : logs) {
     if (request.timeline || request.time_ms || log.bases.empty() || HoldsBackups(&log) ||
         !RanSideBySide(&log, &plan.survey))
@@ -288,6 +288,7 @@ std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const R
                     "to restore those instead, add --timeline {0}",
                     TimelineText(TimelineOfLog(&log)), TimeText(log.end_ms())));
   }
+  const std::size_t choices = warnings.size();
   // A server that has left its timeline cannot record a gap in it.
   if (const LogSurvey* next = request.timeline ? nullptr : FindTimelineAfterTime(logs, plan)) {
     warnings.push_back(fmt::format(
@@ -306,7 +307,7 @@ std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const R
         fmt::format("the newer timeline {} began at {}, but it has no base and cannot be restored",
                     TimelineText(TimelineOfLog(&log)), TimeText(created_ms)));
   }
-  return warnings;
+  plan.lacks_writes = warnings.size() > choices;
 }
 
 }  // namespace
@@ -400,7 +401,7 @@ Result<RestorePlan> PlanRestore(std::span<const LogSurvey> logs, const RestoreRe
                              TimelineText(TimelineOfLog(chosen)), log_count));
   }
   ASSIGN_OR_RETURN(RestorePlan plan, PlanInLog(*chosen, request));
-  plan.warnings = WarningsOfPlan(logs, plan, request);
+  AddWarnings(logs, request, plan);
   return plan;
 }
 

@@ -46,6 +46,7 @@ struct RestorePlan {
   // The batches before this position precede a step of the clock, so `until_ms` does not apply.
   std::uint64_t first_timed = 0;
   std::vector<std::string> warnings;
+  bool lacks_writes = false;  // A warning says that the archive cannot supply the requested state.
   std::shared_ptr<const RestorePlan> parent;  // restores the state of an inherited base
 };
 

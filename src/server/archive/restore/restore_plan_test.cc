@@ -2,6 +2,8 @@
 #include "archive/restore/restore_plan.h"
 
 #include <cstdint>
+#include <cstdlib>
+#include <ctime>
 #include <optional>
 #include <string>
 #include <utility>
@@ -125,6 +127,21 @@ TEST(RestorePlanTest, OnlyOneTimelineMayFit) {
   EXPECT_THAT(Choice({original, LogWith(2, 300, {})}, {}), HasSubstr("1/1 the newer timeline"));
 }
 
+TEST(RestorePlanTest, APlanSaysWhetherItMayLackWritesOfTheRequestedState) {
+  const auto lacks_writes = [](const LogSurvey& other, const RestoreRequest& request) {
+    const std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 900'000}}), other};
+    return PlanTimeline(logs, request, 1'000'000).value().lacks_writes;
+  };
+  const LogSurvey without_base = LogWith(2, 950'000, {});
+  EXPECT_TRUE(lacks_writes(without_base, {}));
+  EXPECT_FALSE(lacks_writes(without_base, {.timeline = 1}));
+  const LogSurvey later = LogWith(2, 950'000, {{950'100, 950'200}});
+  EXPECT_TRUE(lacks_writes(later, {.time_ms = 920'000}));
+  EXPECT_FALSE(lacks_writes(later, {.time_ms = 900'000}));
+  EXPECT_FALSE(lacks_writes(later, {}));
+  EXPECT_FALSE(lacks_writes(LogWith(2, 140, {{150, 160}}), {})) << "an abandoned timeline";
+}
+
 TEST(RestorePlanTest, NoTimeChoosesBetweenTwoDatabases) {
   std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 200}}), LogWith(2, 300, {{310, 400}})};
   logs[0].description.database = "one";
@@ -169,7 +186,6 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
   const std::pair<const char*, std::uint64_t> kTimes[] = {
       {"2026-01-31T09:30:00Z", kMs},
       {"2026-01-31t09:30:00z", kMs},
-      {"2026-01-31 09:30:00", kMs},
       {"2026-01-31T10:30:00.25+01:00", kMs + 250},
       {"2026-01-30 23:00:00.0019-10:30", kMs + 1},
       {"2026-01-31T09:30:00+0000", kMs},
@@ -177,9 +193,9 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
       {"2026-01-31 09:30:00 UTC", kMs},
       {"2026-01-31 04:30:00.000000-05", kMs},
       {"2026-01-31T09:30:00,000000000+00:00", kMs},
-      {"2026-01-31 09:30", kMs},
+      {"2026-01-31 09:30Z", kMs},
       {"20260131T093000Z", kMs},
-      {"2026/01/31 09:30:00", kMs},
+      {"2026/01/31 09:30:00 UTC", kMs},
       {"2026-01-31 10:30:00 +0100 CET m=+0.001", kMs},
       {"2026-01-31T10:30+01:00[Europe/Paris]", kMs},
       {"Sat Jan 31 09:30:00 UTC 2026", kMs},
@@ -189,7 +205,7 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
       {"Sat 31 Jan 2026 12:30:00 AM -09", kMs},
       {"Jan 31, 2026 9:30:00 PM +1200", kMs},
       {"31/Jan/2026:09:30:00 +0000", kMs},
-      {"31 Jan 2026 09:30:00.000", kMs},
+      {"31 Jan 2026 09:30:00.000 UTC", kMs},
       {"Sat Jan 31 2026 10:30:00 GMT+0100 (Central European Standard Time)", kMs},
       {"Sun Feb  1 09:30:00 UTC 2026", kMs + 86'400'000},
       {"@1769851800", kMs},
@@ -222,6 +238,32 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
                            "1970-01-01T00:00:00+00:01"}) {
     EXPECT_FALSE(ParseTimeText(text).ok()) << text;
   }
+}
+
+// Returns the time in UTC or the error, as a machine in the POSIX zone `zone` sees it.
+std::string ParseInZone(const char* zone, const char* text) {
+  const char* const variable = std::getenv("TZ");
+  const std::optional<std::string> before =
+      variable != nullptr ? std::optional<std::string>(variable) : std::nullopt;
+  setenv("TZ", zone, 1);
+  const Result<std::uint64_t> ms = ParseTimeText(text);
+  before ? setenv("TZ", before->c_str(), 1) : unsetenv("TZ");
+  tzset();
+  return ms.ok() ? TimeText(*ms) : ms.error().message();
+}
+
+TEST(TimeTextTest, ATimeWithoutAZoneIsAcceptedOnlyWhereLocalTimeIsUtc) {
+  for (const char* text : {"2026-01-31 09:30:00", "2026-01-31 09:30", "2026/01/31 09:30:00",
+                           "31 Jan 2026 09:30:00.000"}) {
+    EXPECT_EQ(ParseInZone("UTC0", text), "2026-01-31T09:30:00.000Z");
+    EXPECT_THAT(ParseInZone("CET-1", text), HasSubstr("2026-01-31T09:30:00.000+01:00 for its"));
+    EXPECT_THAT(ParseInZone("NST3:30", text), HasSubstr("09:30:00.000-03:30 for its"));
+  }
+  const char* const london = "GMT0BST,M3.5.0/1,M10.5.0";
+  EXPECT_EQ(ParseInZone(london, "2026-01-31 09:30"), "2026-01-31T09:30:00.000Z");
+  EXPECT_THAT(ParseInZone(london, "2026-07-31 09:30"), HasSubstr("+01:00 for its local time"));
+  for (const char* text : {"2026-01-31 09:30 UTC", "2026-01-31 10:30+01", "@1769851800"})
+    EXPECT_EQ(ParseInZone("CET-1", text), "2026-01-31T09:30:00.000Z");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdlib>
 #include <initializer_list>
 #include <optional>
 
@@ -12,6 +13,7 @@
 
 #include "archive/text_object.h"
 #include "base/strings.h"
+#include "base/try.h"
 
 namespace beachdb::archive {
 namespace {
@@ -78,6 +80,8 @@ class CalendarParser {
     const std::int64_t days = midnight.time_since_epoch().count();
     return (days * 24 * 60 - *zone) * 60'000 + ms_of_day_;
   }
+  // Returns whether Parse has found a zone. Without one, it assumes UTC.
+  bool has_zone() const { return has_zone_; }
 
  private:
   // Removes and returns the start of the text if it has the form, and otherwise returns nothing.
@@ -150,6 +154,7 @@ class CalendarParser {
   std::optional<int> TakeZone() {
     const bool has_name = TakeName({"z", " z", "utc", " utc", "gmt", " gmt"}) != 0;
     const int sign = TakeName({"+", " +"}) != 0 ? 1 : TakeName({"-", " -"}) != 0 ? -1 : 0;
+    has_zone_ = has_name || sign != 0;
     if (sign == 0) return 0;
     int hours = 0;
     int minutes = 0;
@@ -177,12 +182,30 @@ class CalendarParser {
   int month_ = 0;
   int day_ = 0;
   int ms_of_day_ = 0;
+  bool has_zone_ = false;
 };
 
-std::optional<std::int64_t> ParseCalendarTime(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return CalendarParser(lower).Parse();
+// Returns the seconds by which this machine's zone is ahead of UTC when its clocks show the time
+// that `ms` is in UTC.
+std::int64_t LocalOffsetSeconds(std::int64_t ms) {
+  const auto seconds = static_cast<time_t>(ms / 1000);
+  tm shown = {};
+  gmtime_r(&seconds, &shown);
+  shown.tm_isdst = -1;
+  return seconds - mktime(&shown);
+}
+
+// A time without a zone may come from this machine's clock, or from a log in UTC.
+Status CheckLocalTimeIsUtc(std::string_view text, std::int64_t ms) {
+  const std::int64_t minutes = LocalOffsetSeconds(ms) / 60;
+  if (minutes == 0) return OkStatus();
+  const std::string in_utc = TimeText(static_cast<std::uint64_t>(ms));
+  return Error(
+      Code::kInvalidArgument,
+      fmt::format("\"{}\" has no zone, and this machine is not in UTC: write "
+                  "{}{}{:02}:{:02} for its local time, or {} for UTC",
+                  EscapeBytes(text), in_utc.substr(0, in_utc.size() - 1), minutes < 0 ? '-' : '+',
+                  std::abs(minutes) / 60, std::abs(minutes) % 60, in_utc));
 }
 
 }  // namespace
@@ -196,13 +219,20 @@ std::string TimeText(std::uint64_t ms) {
 }
 
 Result<std::uint64_t> ParseTimeText(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  CalendarParser calendar(lower);
+  const bool is_unix_time = text.starts_with('@');
   const std::optional<std::int64_t> ms =
-      text.starts_with('@') ? ParseUnixTime(text.substr(1)) : ParseCalendarTime(text);
-  if (ms && *ms >= 0 && *ms < kSecondsUntilYear10000 * 1000) return static_cast<std::uint64_t>(*ms);
+      is_unix_time ? ParseUnixTime(text.substr(1)) : calendar.Parse();
+  if (ms && *ms >= 0 && *ms < kSecondsUntilYear10000 * 1000) {
+    if (!is_unix_time && !calendar.has_zone()) RETURN_IF_ERROR(CheckLocalTimeIsUtc(text, *ms));
+    return static_cast<std::uint64_t>(*ms);
+  }
   return Error(
       Code::kInvalidArgument,
       fmt::format("\"{}\" is not a time between 1970 and 9999: write 2026-01-31T09:30:00Z, "
-                  "2026-01-31T10:30:00.250+01:00, \"2026-01-31 09:30:00\" (in UTC) or "
+                  "2026-01-31T10:30:00.250+01:00, \"2026-01-31 09:30:00 UTC\" or "
                   "@1769851800 (in seconds), and give a zone other than UTC as an offset",
                   EscapeBytes(text)));
 }

@@ -86,6 +86,7 @@ Status AddLatestShards(const ShardTree& tree, ShardNumber shard, ShardNumber sou
   // The caller has found a time at which all slots are covered, so there is a source.
   ASSIGN_OR_RETURN(RestorePlan latest, PlanEndOfShard(tree, source));
   if (source != shard) {
+    plan.lacks_writes = true;
     plan.warnings.push_back(
         fmt::format("shard {} has no usable base, so it is restored from shard {}, and its writes "
                     "after {} are lost",
@@ -147,6 +148,7 @@ Result<TimelinePlan> PlanTimeline(std::span<const LogSurvey> logs, const Restore
   plan.timeline = chosen.survey.description.id.timeline;
   plan.end_ms = chosen.survey.end_ms();
   plan.warnings = chosen.warnings;
+  plan.lacks_writes = chosen.lacks_writes;
   if (chosen.base.sharded) {
     RETURN_IF_ERROR(AddShardsOfBackup(logs, chosen.base, plan));
     return plan;

@@ -28,6 +28,7 @@ struct TimelinePlan {
   // a shard that cannot be restored from its own log is that of an ancestor.
   std::map<cluster::ShardNumber, RestorePlan> shards;
   std::vector<std::string> warnings;
+  bool lacks_writes = false;  // see RestorePlan
 };
 
 // Works like PlanRestore, for any timeline. In a sharded one, `request.base` is the newest base

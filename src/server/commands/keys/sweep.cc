@@ -152,8 +152,7 @@ Status RunCleanup(Call& call, std::uint64_t due_ms, std::uint64_t id) {
 
 // ---- the purge of a shard's foreign keys, which daemon/purger.h finds ---------------------------
 
-// The check of `beach cluster shard` precedes the split, so it misses an index that is created
-// in between.
+// A leader of release 0.5.0 may accept an index after the check that precedes sharding.
 Status WarnOfIndexesInHashedDatabases(Call& call) {
   ASSIGN_OR_RETURN(const auto stored, search::ListIndexes(call.records(), std::nullopt));
   for (const search::Index& index : stored) {

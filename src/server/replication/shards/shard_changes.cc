@@ -5,7 +5,10 @@
 
 #include <fmt/format.h>
 
+#include "base/try.h"
 #include "service/errors.h"
+#include "service/search/index_updates.h"
+#include "types/transfer/follow_state.h"
 
 namespace beachdb::cluster {
 
@@ -14,6 +17,17 @@ std::uint64_t SizeOfDatabase(const Db& db) {
   std::uint64_t bytes = stats.memtable_bytes + db.GetValueStats().bytes;
   for (const LevelStats& level : stats.levels) bytes += level.bytes;
   return bytes;
+}
+
+Status CheckDataAllowsSharding(const Db& db, const Layout& layout) {
+  RETURN_IF_ERROR(service::CheckIndexesAllow(db, layout));
+  KeyLookup record{types::kFollowKey};
+  db.LookupMany({&record, 1});
+  RETURN_IF_ERROR(record.status);
+  if (!record.value) return OkStatus();
+  return service::InvalidArgument(
+      "a migration from Redis is unfinished; complete it with `beach follow REDIS --finish`, or "
+      "end it with `beach follow --detach`");
 }
 
 bool ShardChanges::AreAllLiveVoters() const {
@@ -35,6 +49,7 @@ void ShardChanges::RequestSeal(const Layout& layout) {
 }
 
 void ShardChanges::Advance() {
+  if (first_settings_) AdvanceFirstSettings();
   if (!group_.leads()) return;
   if (group_.life() != ShardLife::kOpen) return group_.SettleMembers();
   if (group_.state().change_pending) return;
@@ -116,11 +131,38 @@ void ShardChanges::OnChange(const ShardingChange& change) {
       !settings.layout.is_valid() || settings.replicas == 0 ||
       std::ranges::count(settings.banned, context_.id) > 0)
     return;
-  const bool is_allowed = next.sharding ? next.sharding->layout == settings.layout
-                                        : next.version >= kShardsVersion && AreAllLiveVoters();
-  if (!is_allowed) return;
-  next.sharding = settings;
-  group_.ProposeMembers(std::move(next));
+  if (next.sharding) {
+    if (next.sharding->layout != settings.layout) return;
+    next.sharding = settings;
+    return group_.ProposeMembers(std::move(next));
+  }
+  if (first_settings_) return AdvanceFirstSettings();
+  if (next.version < kShardsVersion || !AreAllLiveVoters()) return;
+  first_settings_ = settings;
+  hold_term_ = group_.state().term;
+  context_.shared.hold.Begin(/*deadline=*/UINT64_MAX, [] {});
+  context_.shared.sequencer_inbox.Notify();
+}
+
+void ShardChanges::AdvanceFirstSettings() {
+  WriteHold& hold = context_.shared.hold;
+  const WriteHold::State state = hold.state();
+  if (state != WriteHold::State::kOff && group_.leads() && group_.state().term == hold_term_) {
+    if (state == WriteHold::State::kWanted || group_.state().change_pending ||
+        group_.members().sharding)
+      return;
+    if (AreAllLiveVoters() &&
+        CheckDataAllowsSharding(*context_.shard.db.Current(), first_settings_->layout).ok()) {
+      Membership next = group_.members();
+      next.sharding = first_settings_;
+      group_.ProposeMembers(std::move(next));
+      // A proposal that found no space in the log must not keep the clients waiting.
+      if (group_.state().change_pending || group_.members().sharding) return;
+    }
+  }
+  first_settings_.reset();
+  hold.End();
+  context_.shared.sequencer_inbox.Notify();
 }
 
 }  // namespace beachdb::cluster

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "replication/membership/membership_changes.h"
@@ -19,6 +20,9 @@ namespace beachdb::cluster {
 // Returns the size of the database's tables and memtables.
 std::uint64_t SizeOfDatabase(const Db& db);
 
+// Returns an error if the data has something that sharding with this layout would lose.
+Status CheckDataAllowsSharding(const Db& db, const Layout& layout);
+
 class ShardChanges {
  public:
   ShardChanges(const NodeContext& context, RaftGroup& group, const PeerTable& peers,
@@ -28,7 +32,8 @@ class ShardChanges {
   void OnStep(const ShardStep& step);           // in a shard
   void OnChange(const ShardingChange& change);  // in the root
 
-  // Repeats the request for a seal. The loop calls this ten times per second.
+  // Continues turning sharding on, and repeats the request for a seal. The loop calls this ten
+  // times per second.
   void Advance();
 
  private:
@@ -38,6 +43,9 @@ class ShardChanges {
   // Returns whether the archive may still need entries that only the voter `node` has.
   bool AwaitsArchive(NodeId node);
   bool AreAllLiveVoters() const;
+  // Proposes `first_settings_` if the data allows that. No command may run between that check and
+  // the seal, so the check waits for a hold, which the sequencer ends when it applies the settings.
+  void AdvanceFirstSettings();
   // Freezes the members, and asks the sequencer for the seal.
   // REQUIRES: this node leads, and no change of the members is pending.
   void RequestSeal(const Layout& layout);
@@ -46,6 +54,8 @@ class ShardChanges {
   RaftGroup& group_;
   const PeerTable& peers_;
   MembershipChanges& changes_;
+  std::optional<ShardingSettings> first_settings_;  // is set while the root's commands are held
+  std::uint64_t hold_term_ = 0;
   Seal seal_;
   std::uint64_t seal_term_ = 0;      // the term in which `seal_` was requested
   std::string refusal_;              // the reason that was logged last

@@ -205,7 +205,8 @@ bool LeaderTurns::AdvanceHold() {
   WriteHold& hold = context_.shared.hold;
   if (hold.state() == WriteHold::State::kOff) [[likely]]
     return false;
-  const bool is_open = leads() && !has_proposed_seal_ && !applier_.state().seal;
+  const bool is_open = leads() && !has_proposed_seal_ && !applier_.state().seal &&
+                       !applier_.state().members.sharding;
   return hold.Advance(context_.Now(), is_open ? term_ : 0,
                       finished_number() < last_commands_number_);
 }
@@ -218,6 +219,7 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   const std::uint64_t now = context_.TtlNow();
   std::uint64_t now_ms = std::max(shared.loop.ClusterMs(now), logged_ms());
   if (!is_held && (seal_ || applier_.state().seal)) return ProposeEnd(now_ms);
+  if (applier_.state().members.sharding) return false;
   // The Raft loop's clock follows a step when it appends the entry.
   const std::uint64_t system_ms = shared.loop.SystemMs(now);
   const bool steps = (std::exchange(wants_step_, false) || ReadTtls() == Ttls::kNever) &&

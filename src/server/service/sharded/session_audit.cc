@@ -85,6 +85,10 @@ void SessionAudit::Examine(const Pipeline& pipeline, std::size_t index) {
   if (watched_ && (watches || command.spec->is(Special::kExec))) footprint.Add(*watched_);
   if (watches) watched_ = footprint;
   if (!footprint.hashed.is_refused() && !footprint.whole.is_refused()) return;
+  // With BEACH.ORDER SLOT, a tool such as `beach load` says that it divides a refused batch.
+  if (command.spec->name == "beach.write" && pipeline.client.in_slot_order &&
+      service_.settings.pipeline_order == 0)
+    return;
 
   const auto example = [&pipeline, index] {
     std::string text;
