@@ -130,7 +130,8 @@ SIM_TEST(FullDiskTest, WhatExceedsTheReserveMakesNoPopFail) {
   EXPECT_THAT(logged, HasSubstr("does not fit into the reserve"));
   EXPECT_EQ(Ask("LPOP qsmall"), R"("a")");
   EXPECT_EQ(service().jobs.written, 1u);
-  EXPECT_THAT(Ask("LPOP qsmall\nLMOVE ql to LEFT LEFT"), StartsWith(R"("b", -LOADING TRYAGAIN no space)"));
+  EXPECT_THAT(Ask("LPOP qsmall\nLMOVE ql to LEFT LEFT"),
+              StartsWith(R"("b", -LOADING TRYAGAIN no space)"));
   EXPECT_EQ(Ask("LLEN ql\nDEL ql"), "2, 1");
 }
 
