@@ -16,27 +16,28 @@
 #include "raft_store/set_aside.h"
 #include "server_base/codec.h"
 #include "server_base/data_directory.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 namespace {
 
-struct MarkedFile {
+struct NewestFile {
   std::string path;
   RaftFileHeader header;
-  std::uint64_t node_log = 0;
-  std::uint64_t synced = 0;
+  std::optional<RaftRecord> end_mark;
+
+  std::uint64_t node_log() const { return end_mark ? end_mark->index : 0; }
 };
 
-// Returns the newest file of the Raft log in `directory`, if that has an end mark.
-Result<std::optional<MarkedFile>> FindMarkedFile(FileSystem& fs, const std::string& directory) {
+// Returns the newest file of the Raft log in `directory`, if that has any file.
+Result<std::optional<NewestFile>> FindNewestFile(FileSystem& fs, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::vector<std::uint64_t> numbers, ListRaftFiles(fs, directory));
-  if (numbers.empty()) return std::optional<MarkedFile>();
+  if (numbers.empty()) return std::optional<NewestFile>();
   const std::string path = RaftFilePath(directory, numbers.back());
   ASSIGN_OR_RETURN(LogFileReader reader, LogFileReader::Open(fs, path));
-  ASSIGN_OR_RETURN(const std::optional<RaftRecord> mark,
-                   reader.RecordAt(EndMarkOffset(reader.header())));
-  if (!mark || mark->type != RaftRecordType::kEndMark) return std::optional<MarkedFile>();
-  return std::optional(MarkedFile{path, reader.header(), mark->index, mark->commit});
+  ASSIGN_OR_RETURN(std::optional<RaftRecord> mark, reader.RecordAt(EndMarkOffset(reader.header())));
+  if (mark && mark->type != RaftRecordType::kEndMark) mark.reset();
+  return std::optional(NewestFile{path, reader.header(), mark});
 }
 
 // Returns the ID of the node log that the replica at `path` needs, or 0.
@@ -45,10 +46,21 @@ Result<std::uint64_t> NodeLogOfReplica(FileSystem& fs, const std::string& path) 
   ASSIGN_OR_RETURN(const bool has_log,
                    kind != NameKind::kFile ? fs.Exists(RaftDirectory(path)) : false);
   if (!has_log) return std::uint64_t{0};
-  const Result<std::optional<MarkedFile>> marked = FindMarkedFile(fs, RaftDirectory(path));
+  const Result<std::optional<NewestFile>> newest = FindNewestFile(fs, RaftDirectory(path));
   // No node log could repair a file whose header is damaged.
-  if (!marked.ok() && marked.error().code() != Code::kCorruption) return marked.error();
-  return marked.ok() && *marked ? (*marked)->node_log : std::uint64_t{0};
+  if (!newest.ok() && newest.error().code() != Code::kCorruption) return newest.error();
+  return newest.ok() && *newest ? (*newest)->node_log() : std::uint64_t{0};
+}
+
+Result<std::vector<std::string>> ListNodeLogs(FileSystem& fs, const std::string& folder) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
+  std::vector<std::string> paths;
+  for (const std::string& name : names) {
+    std::string path = JoinPath(folder, name);
+    if (name.starts_with(kNodeLogPrefix) && path.size() == NodeLogPath(folder, 0).size())
+      paths.push_back(std::move(path));
+  }
+  return paths;
 }
 
 // Returns kCorruption unless the node log at `path` has every entry that a replica may need.
@@ -66,7 +78,8 @@ Status CheckNodeLog(FileSystem& fs, const std::string& path, ClusterId cluster) 
 // Repeats the intact writes of a node log to one replica's file, and continues after any damage.
 class WriteRepeater {
  public:
-  WriteRepeater(const RaftFileHeader& header, File& file) : header_(header), file_(file) {}
+  // Without `file`, it only finds out where the writes end.
+  WriteRepeater(const RaftFileHeader& header, File* file) : header_(header), file_(file) {}
 
   Status Run(FileSystem& fs, const std::string& path) {
     ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
@@ -84,6 +97,7 @@ class WriteRepeater {
     return OkStatus();
   }
 
+  std::uint64_t end() const { return end_; }
   // Returns the offset up to which the file must have records, unless the damage hides it.
   std::optional<std::uint64_t> needed_end() const {
     return knows_end_ && has_last_entry_ ? std::optional(end_) : std::nullopt;
@@ -132,30 +146,54 @@ class WriteRepeater {
         write->offset + write->bytes.size() > EndMarkOffset(header_))
       return RaftFileDamage(path, offset, "the write lies outside its file");
     end_ = std::max(end_, write->offset + write->bytes.size());
-    return file_.WriteAt(write->offset, write->bytes);
+    return file_ != nullptr ? file_->WriteAt(write->offset, write->bytes) : OkStatus();
   }
 
   const RaftFileHeader& header_;
-  File& file_;
+  File* const file_;
   std::uint64_t last_index_ = 0;
   std::uint64_t end_ = kRaftFileHeaderSize;
   bool knows_end_ = false;       // No entry is lost since the latest list of FileEnds.
   bool has_last_entry_ = false;  // Nothing shows that a durable entry follows the last intact one.
 };
 
-// Returns whether the file has valid records up to `end`. It writes them again, because a sync that
-// failed in the previous process may have left them only in memory.
-Result<bool> RewriteIfComplete(FileSystem& fs, File& file, std::uint64_t end) {
-  ASSIGN_OR_RETURN(LogFileReader reader, LogFileReader::Open(fs, file.path()));
+// Returns the offset after the last valid record of the file at `path`.
+Result<std::uint64_t> ValidEnd(FileSystem& fs, const std::string& path) {
+  ASSIGN_OR_RETURN(LogFileReader reader, LogFileReader::Open(fs, path));
   std::uint32_t checksum = reader.header().checksum;
-  for (std::uint64_t offset = kRaftFileHeaderSize; offset < end;) {
+  for (std::uint64_t offset = kRaftFileHeaderSize;;) {
     ASSIGN_OR_RETURN(const std::optional<RaftRecord> record, reader.RecordAt(offset));
-    if (!record || record->is_mark()) return false;
+    if (!record || record->is_mark()) return offset;
     ASSIGN_OR_RETURN(const bool is_intact, reader.Verify(offset, *record, checksum));
-    if (!is_intact) return false;
+    if (!is_intact) return offset;
     checksum = record->checksum;
     offset += RaftRecordSize(record->length);
   }
+}
+
+// Returns the path of the node log in `folder` that `file` needs, or an empty string.
+Result<std::string> NeededNodeLog(FileSystem& fs, const std::string& folder,
+                                  const NewestFile& file) {
+  if (file.node_log() != 0) return NodeLogPath(folder, file.node_log());
+  if (file.end_mark || file.header.group.group <= kRootShard) return std::string();
+  // The end mark may be damaged, so any node log counts that has a write which the file lacks.
+  ASSIGN_OR_RETURN(const std::uint64_t valid_end, ValidEnd(fs, file.path));
+  // A file syncs its first record itself.
+  if (valid_end == kRaftFileHeaderSize) return std::string();
+  ASSIGN_OR_RETURN(const std::vector<std::string> paths, ListNodeLogs(fs, folder));
+  for (const std::string& path : paths) {
+    WriteRepeater writes(file.header, nullptr);
+    RETURN_IF_ERROR(writes.Run(fs, path));
+    if (writes.end() > valid_end) return path;
+  }
+  return std::string();
+}
+
+// Returns whether the file has valid records up to `end`. It writes them again, because a sync that
+// failed in the previous process may have left them only in memory.
+Result<bool> RewriteIfComplete(FileSystem& fs, File& file, std::uint64_t end) {
+  ASSIGN_OR_RETURN(const std::uint64_t valid_end, ValidEnd(fs, file.path()));
+  if (valid_end < end) return false;
   std::string records(end - kRaftFileHeaderSize, '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file.ReadAt(kRaftFileHeaderSize, records));
   if (got < records.size()) return false;
@@ -168,7 +206,7 @@ Result<NodeLogUse> CompleteFile(FileSystem& fs, const std::string& path,
                                 const RaftFileHeader& header, File& file) {
   const Status checked = CheckNodeLog(fs, path, header.group.cluster);
   if (!checked.ok() && checked.error().code() != Code::kCorruption) return checked.error();
-  WriteRepeater repeater(header, file);
+  WriteRepeater repeater(header, &file);
   RETURN_IF_ERROR(repeater.Run(fs, path));
   if (checked.ok()) return NodeLogUse();
   const std::optional<std::uint64_t> end = repeater.needed_end();
@@ -189,12 +227,14 @@ std::string EncodeFileEnds(const std::vector<FileEnd>& ends) {
 
 Result<NodeLogUse> RestoreFromNodeLog(FileSystem& fs, const std::string& directory) {
   NodeLogUse use;
-  ASSIGN_OR_RETURN(const std::optional<MarkedFile> marked, FindMarkedFile(fs, directory));
-  if (!marked) return use;
-  const auto& [path, header, id, synced] = *marked;
+  ASSIGN_OR_RETURN(const std::optional<NewestFile> newest, FindNewestFile(fs, directory));
+  if (!newest) return use;
+  const auto& [path, header, mark] = *newest;
+  ASSIGN_OR_RETURN(const std::string log,
+                   NeededNodeLog(fs, DirectoryAbove(DirectoryAbove(directory)), *newest));
+  if (!mark && log.empty()) return use;
   ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
-  if (id != 0) {
-    const std::string log = NodeLogPath(DirectoryAbove(DirectoryAbove(directory)), id);
+  if (!log.empty()) {
     const Result<NodeLogUse> completed = CompleteFile(fs, log, header, *file);
     if (!completed.ok()) {
       const Error cause = completed.error().WithContext("it needs the node log " + log + ": ");
@@ -205,23 +245,22 @@ Result<NodeLogUse> RestoreFromNodeLog(FileSystem& fs, const std::string& directo
     RETURN_IF_ERROR(SyncStep("node_log_restore_sync", [&] { return file->Sync(); }));
   }
   // A mark without a name is written again too, because its sync may have failed before.
-  RETURN_IF_ERROR(file->WriteAt(EndMarkOffset(header), EncodeEndMark(header, 0, synced)));
+  if (mark)
+    RETURN_IF_ERROR(file->WriteAt(EndMarkOffset(header), EncodeEndMark(header, 0, mark->commit)));
   return use;
 }
 
 Status RemoveOtherNodeLogs(FileSystem& fs, const std::string& folder, std::uint64_t id) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
-  const std::string own = NodeLogPath(folder, id);
-  std::set<std::string> kept{own};
+  std::set<std::string> kept{NodeLogPath(folder, id)};
   for (const std::string& name : names) {
     if (name.find(kOldReplicaInfix) == std::string::npos) continue;
     ASSIGN_OR_RETURN(const std::uint64_t needed, NodeLogOfReplica(fs, JoinPath(folder, name)));
     kept.insert(NodeLogPath(folder, needed));
   }
-  for (const std::string& name : names) {
-    const std::string path = JoinPath(folder, name);
-    if (name.starts_with(kNodeLogPrefix) && path.size() == own.size() && !kept.contains(path))
-      RETURN_IF_ERROR(RemoveTree(fs, path));
+  ASSIGN_OR_RETURN(const std::vector<std::string> paths, ListNodeLogs(fs, folder));
+  for (const std::string& path : paths) {
+    if (!kept.contains(path)) RETURN_IF_ERROR(RemoveTree(fs, path));
   }
   return OkStatus();
 }

@@ -48,7 +48,7 @@ struct NodeLogUse {
   Status harmless_damage = {};  // The node log is damaged, but the file is known to be complete.
 };
 
-// Completes the newest file of the Raft log in `directory`, if that names a node log. After its
+// Completes the newest file of the Raft log in `directory`, if that needs a node log. After its
 // next sync, the file no longer needs the node log. Returns kCorruption, and leaves the name in
 // place, if the node log is so damaged or incomplete that the file may lack a durable record.
 Result<NodeLogUse> RestoreFromNodeLog(FileSystem& fs, const std::string& directory);
