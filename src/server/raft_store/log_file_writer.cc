@@ -127,19 +127,19 @@ Status LogFileWriter::MarkContinued() {
   return SyncStep("continued_mark_sync", [&] { return file_->Sync(); });
 }
 
-Status LogFileWriter::WriteEndMark(std::uint64_t id) {
+Status LogFileWriter::WriteEndMark(std::uint64_t id, std::uint64_t synced) {
   CHECK(!has_shared_bytes_);
-  const bool is_current = id == 0 && !names_node_log_ && marked_end_ == tail_.synced;
+  const bool is_current = id == 0 && !names_node_log_ && synced <= marked_end_;
   // Records reach the place of the mark only in a file that is larger than its header says.
   if (is_current || tail_.end + kRaftRecordHeaderSize > tail_.header.size) return OkStatus();
   names_node_log_ = id != 0;
-  marked_end_ = tail_.synced;
+  marked_end_ = synced;
   return file_->WriteAt(EndMarkOffset(tail_.header), EncodeEndMark(tail_.header, id, marked_end_));
 }
 
-Status LogFileWriter::Settle() {
+Status LogFileWriter::Settle(std::uint64_t synced) {
   if (is_settled()) return OkStatus();
-  RETURN_IF_ERROR(WriteEndMark(0));
+  RETURN_IF_ERROR(WriteEndMark(0, synced));
   settled_end_ = tail_.end;
   return file_->Sync();
 }

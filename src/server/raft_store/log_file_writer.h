@@ -45,11 +45,11 @@ class LogFileWriter {
   // Ends the file durably with the mark which says that another file follows.
   Status MarkContinued();
 
-  // Makes the end mark state how far the file is durable, and name the node log `id`, or none if
-  // that is 0. Takes effect with the next sync. REQUIRES: !has_shared_bytes().
-  Status WriteEndMark(std::uint64_t id);
-  // Works like WriteEndMark(0), and syncs the mark. It does nothing if is_settled().
-  Status Settle();
+  // Makes the end mark name the node log `id`, or none if that is 0, and state that the file is
+  // durable before `synced`. Takes effect with the next sync. REQUIRES: !has_shared_bytes().
+  Status WriteEndMark(std::uint64_t id, std::uint64_t synced);
+  // Works like WriteEndMark(0, synced), and syncs the mark. It does nothing if is_settled().
+  Status Settle(std::uint64_t synced);
   bool is_settled() const { return settled_end_ == tail_.end && !names_node_log_; }
 
   // The next four functions make records durable in a node log.
@@ -68,7 +68,7 @@ class LogFileWriter {
   std::uint64_t written_;  // the offset of buffer_
   std::string buffer_;
   std::uint64_t marked_end_ = kRaftFileHeaderSize;   // the offset that the end mark states
-  std::uint64_t settled_end_ = kRaftFileHeaderSize;  // the same, as of the latest Settle
+  std::uint64_t settled_end_ = kRaftFileHeaderSize;  // the end of the records at the latest Settle
   bool names_node_log_ = false;
   bool has_shared_bytes_ = false;  // They are written, but not synced.
 };

@@ -78,7 +78,8 @@ std::uint64_t NodeLog::UnneededIndex() const {
 void NodeLog::AddFileEnds(std::vector<Payload>& writes) {
   // With many replicas, the lists are spaced out so that they take at most half of the log.
   constexpr std::uint64_t kFileEndBytes = 14;
-  if (writes.empty() || unlisted_bytes_ < kFileEndBytes * (writers_.size() + kept_ends_.size()))
+  if (!lists_file_ends_ || writes.empty() ||
+      unlisted_bytes_ < kFileEndBytes * (writers_.size() + kept_ends_.size()))
     return;
   unlisted_bytes_ = 0;
   std::vector<FileEnd> ends = kept_ends_;

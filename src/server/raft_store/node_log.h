@@ -69,6 +69,8 @@ class NodeLog {
     // Returns whether the replica should sync its file, so that the node log can drop old writes.
     bool is_overdue() const { return is_overdue_; }
     void NoteFileSynced();
+    // Makes the node log store lists of FileEnds from now on.
+    void ListFileEnds() { log_.lists_file_ends_ = true; }
 
    private:
     friend class NodeLog;
@@ -109,6 +111,7 @@ class NodeLog {
   const NodeLogOptions options_;
   const std::uint64_t id_;
   std::atomic<bool> exists_{false};
+  std::atomic<bool> lists_file_ends_{false};
   std::atomic<std::uint64_t> paused_until_{0};
 
   // Only Commit uses these two fields.

@@ -8,6 +8,7 @@
 
 #include <gmock/gmock.h>
 
+#include "raft_store/log_replay.h"
 #include "raft_store/raft_files.h"
 #include "raft_store/raft_log.h"
 #include "sim/fault_file_system.h"
@@ -88,6 +89,7 @@ TEST_F(NodeLogTest, OneCommitRestoresTheWritesOfAllReplicas) {
 }
 
 TEST_F(NodeLogTest, AReplicaThatLacksAWriteIsRefusedWhileItsCopyIsAbsent) {
+  logs_[0]->StateEnds();
   const std::string file = RaftFilePath("/shards/2/raft", 1);
   const std::string before = disk_.Contents(file);
   ASSERT_TRUE(Write(0));
@@ -108,6 +110,7 @@ TEST_F(NodeLogTest, AReplicaThatLacksAWriteIsRefusedWhileItsCopyIsAbsent) {
 // synced. Replica 0 has been idle since its write, and the last round of the node log is replica
 // 1's.
 TEST_F(NodeLogTest, DamageCondemnsOnlyTheReplicasThatMayLackAWrite) {
+  logs_[0]->StateEnds();
   const std::array files{RaftFilePath("/shards/2/raft", 1), RaftFilePath("/shards/3/raft", 1)};
   const std::array synced{disk_.Contents(files[0]), disk_.Contents(files[1])};
   for (const std::uint32_t replica : {1, 0, 1, 1, 1}) ASSERT_TRUE(Write(replica));
@@ -144,6 +147,28 @@ TEST_F(NodeLogTest, DamageCondemnsOnlyTheReplicasThatMayLackAWrite) {
     disk_.SetContents(damaged, good);
   }
   EXPECT_GT(refusals, 0);
+}
+
+TEST_F(NodeLogTest, FileEndsAreListedOnlyOnceTheClusterVersionAllowsIt) {
+  ASSERT_TRUE(Write(0));
+  EXPECT_EQ(ReplayRaftLog(disk_, path_, {7, kNodeLogGroup})->outline.last().index, 1u);
+  logs_[0]->StateEnds();
+  ASSERT_TRUE(Write(0));
+  EXPECT_EQ(ReplayRaftLog(disk_, path_, {7, kNodeLogGroup})->outline.last().index, 3u);
+}
+
+TEST_F(NodeLogTest, ADamagedEndMarkHidesNoWriteOfTheNodeLog) {
+  const std::string file = RaftFilePath("/shards/2/raft", 1);
+  const std::string synced = disk_.Contents(file);
+  ASSERT_TRUE(Write(0));
+  for (std::size_t at = synced.size() - kRaftRecordHeaderSize; at < synced.size(); ++at) {
+    Crash();
+    std::string bytes = synced;
+    bytes[at] ^= 1;
+    disk_.SetContents(file, bytes);
+    ASSERT_EQ(Open(0), "ok");
+    EXPECT_EQ(logs_[0]->last_index(), 2) << at;
+  }
 }
 
 TEST_F(NodeLogTest, ASettledReplicaNeedsNoNodeLogAfterAPowerCut) {

@@ -59,7 +59,7 @@ RaftLog::~RaftLog() {
 
 Status RaftLog::Close() {
   RETURN_IF_ERROR(SyncFile());
-  RETURN_IF_ERROR(writer_->WriteEndMark(0));
+  RETURN_IF_ERROR(writer_->WriteEndMark(0, stated_end()));
   // The mark lets the next Open report damage to the last write instead of taking it for a torn
   // write.
   return writer_->Mark(RaftRecordType::kSyncedMark);
@@ -185,18 +185,23 @@ Status RaftLog::SyncFile() {
   return OkStatus();
 }
 
+void RaftLog::StateEnds() {
+  states_ends_ = true;
+  if (node_log_) node_log_->ListFileEnds();
+}
+
 Status RaftLog::MarkDurable() {
   // A torn write could spoil the name of a node log, which is therefore left alone while it counts.
   if (writer_->names_node_log() && (writer_->has_shared_bytes() || !node_log_->is_paused()))
     return OkStatus();
-  Status marked = writer_->WriteEndMark(0);
+  Status marked = writer_->WriteEndMark(0, stated_end());
   intact_ = intact_ && marked.ok();
   return marked;
 }
 
 Status RaftLog::Settle() {
   RETURN_IF_ERROR(SyncFile());
-  Status settled = writer_->Settle();
+  Status settled = writer_->Settle(stated_end());
   intact_ = settled.ok();
   return settled;
 }
@@ -220,7 +225,7 @@ Status RaftLog::BeginSync() {
     RETURN_IF_ERROR(writer_->Share(*node_log_));
     has_begun_sync_ = true;
   } else {
-    RETURN_IF_ERROR(writer_->WriteEndMark(node_log_->log_id()));
+    RETURN_IF_ERROR(writer_->WriteEndMark(node_log_->log_id(), stated_end()));
   }
   intact_ = true;
   return OkStatus();

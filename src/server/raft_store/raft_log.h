@@ -37,6 +37,9 @@
 
 namespace beachdb::cluster {
 
+// A member calls RaftLog::StateEnds from this cluster version on.
+inline constexpr std::uint32_t kStatedEndsVersion = 4;
+
 struct RaftLogOptions {
   std::uint64_t file_bytes = 8u << 20;  // the usual size of one file
   std::size_t cache_bytes = 16u << 20;  // the memory for the payloads of the newest entries
@@ -100,6 +103,9 @@ class RaftLog {
   // Syncs the entries that are durable only in the node log, so that it can drop them.
   Status SyncFile();
 
+  // Lets the end mark state how far the file is durable, and the node log list where its files end.
+  // REQUIRES: any call of UseNodeLog has come first.
+  void StateEnds();
   // Records how far the log is durable, so that later damage is not taken for a torn write. It
   // costs at most one small write, which becomes durable with the next sync. The owner calls it
   // several times per second, but not between BeginSync and Sync.
@@ -140,6 +146,8 @@ class RaftLog {
   Status Recover();
   // Returns the index of the last entry that is durable and that no buffered entry replaces.
   std::uint64_t stable_index() const;
+  // Returns the offset for the end mark.
+  std::uint64_t stated_end() const { return states_ends_ ? writer_->tail().synced : 0; }
   // Reserves a spare file that can hold `bytes` of records.
   Status ReserveFile(std::uint64_t bytes);
   // Makes the reserved file the newest file. The caller sets the fields that describe the log.
@@ -170,6 +178,7 @@ class RaftLog {
   bool intact_ = false;                    // The log is open, and no write has failed.
   std::optional<NodeLog::Writer> node_log_;
   Status node_log_damage_;
+  bool states_ends_ = false;
   bool has_begun_sync_ = false;  // The file and the node log have the buffered entries.
 
   std::vector<Unsynced> unsynced_;    // consecutive entries, which hide those of outline_

@@ -65,12 +65,16 @@ struct Store {
     Close();
     ASSIGN_OR_RETURN(log, RaftLog::Open(world, "/raft", {7, 1}, kOptions));
     ASSIGN_OR_RETURN(votes, VoteFile::Open(world.file_system(), "/raft", {7, 1}));
-    if (syncs == Syncs::kOwn) return OkStatus();
+    if (syncs == Syncs::kOwn) {
+      log->StateEnds();
+      return OkStatus();
+    }
     ASSIGN_OR_RETURN(neighbor, RaftLog::Open(world, "/neighbor", {7, 2}, kOptions));
     node_log = std::make_unique<NodeLog>(world, Logger([](LogLevel, std::string_view) {}),
                                          NodeLogOptions{"/", 7, 1024, [] {}});
     log->UseNodeLog(*node_log, [] {});
     neighbor->UseNodeLog(*node_log, [] {});
+    log->StateEnds();
     return node_log->RemoveEarlierLogs();
   }
 

@@ -179,6 +179,7 @@ TEST_F(RaftLogTest, ALaterWriteOrFileProvesThatADamagedRecordWasSynced) {
 TEST_F(RaftLogTest, ADamagedLastWriteIsReportedOnceItIsMarked) {
   ASSERT_TRUE(disk_.SyncDirectory("/").ok());
   for (const bool cuts_power : {false, true}) {
+    log_->StateEnds();
     Write(1, 2);
     ASSERT_TRUE((cuts_power ? log_->Settle() : log_->MarkDurable()).ok());
     Crash();
@@ -197,7 +198,16 @@ TEST_F(RaftLogTest, ADamagedLastWriteIsReportedOnceItIsMarked) {
   }
 }
 
+TEST_F(RaftLogTest, NoEndIsStatedBeforeTheClusterVersionAllowsIt) {
+  Write(1, 1);
+  ASSERT_TRUE(log_->MarkDurable().ok() && log_->Settle().ok());
+  log_.reset();
+  EXPECT_EQ(disk_.Contents(Path(1)).substr(kFileBytes - kRaftRecordHeaderSize),
+            std::string(kRaftRecordHeaderSize, '\0'));
+}
+
 TEST_F(RaftLogTest, ALogAtRestIsMarkedAndSettledOnce) {
+  log_->StateEnds();
   Write(1, 1);
   ASSERT_TRUE(log_->Settle().ok());
   faults_.StartRecording();

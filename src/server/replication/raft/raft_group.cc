@@ -87,8 +87,8 @@ Status RaftGroup::OpenFiles(GroupId group, const AppliedState& applied) {
   ASSIGN_OR_RETURN(log_, RaftLog::Open(environment, directory, group, options));
   if (const Status& damage = log_->node_log_damage(); !damage.ok()) {
     context_.logger.Warning(
-        "this replica's own files are complete, but check the disk, because "
-        "the node log is damaged: " +
+        "this replica's own files are complete, but check the disk, because the node log is "
+        "damaged: " +
         damage.error().message());
   }
   ASSIGN_OR_RETURN(vote_, VoteFile::Open(environment.file_system(), directory, group,
@@ -412,6 +412,7 @@ void RaftGroup::Persist() {
 void RaftGroup::MarkLog() {
   // An idle leader logs its time once per second, and each of those syncs also stores the mark.
   constexpr std::uint64_t kRestNanos = 2 * kSecond;
+  if (identity_.get().version >= kStatedEndsVersion) log_->StateEnds();
   if (context_.Now() - synced_at_ >= kRestNanos) return SettleLog();
   if (!context_.shared.failed) Check(log_->MarkDurable());
 }
