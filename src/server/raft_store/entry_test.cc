@@ -40,9 +40,10 @@ TEST(RaftEntryTest, AMalformedPayloadIsCorruptionAndANewerOneIsNotSupported) {
     EXPECT_EQ(DecodeEntry(good.substr(0, size)).error().code(), Code::kCorruption) << size;
   EXPECT_EQ(DecodeEntry(good + "x").error().code(), Code::kCorruption);
   EXPECT_EQ(DecodeEntry('\0' + good.substr(1)).error().code(), Code::kCorruption);
-  EXPECT_EQ(DecodeEntry('\4' + good.substr(1)).error().code(), Code::kNotSupported);
+  const std::string newer(1, char{kProtocolVersion + 1});
+  EXPECT_EQ(DecodeEntry(newer + good.substr(1)).error().code(), Code::kNotSupported);
   EXPECT_EQ(DecodeMembers("").error().code(), Code::kCorruption);
-  EXPECT_EQ(DecodeMembers("\4").error().code(), Code::kNotSupported);
+  EXPECT_EQ(DecodeMembers(newer).error().code(), Code::kNotSupported);
 }
 
 TEST(RaftEntryTest, AnEntryHasVersion2OnlyIfItHasWatchedKeys) {
