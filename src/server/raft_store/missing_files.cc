@@ -217,10 +217,9 @@ Status CheckVoteExists(FileSystem& fs, const std::string& directory, const NodeI
   if (is_new) return OkStatus();
   return MissingFromMember(
       vote, directory, shard,
-      identity.sharded ? "If this node is the only member, restore a backup"
-                       : "If this node is the only member, or has created a cluster that no other "
-                         "node has joined, run: beach cluster recover " +
-                             directory);
+      "If this node is the only member, or has created a cluster that no other node has joined, "
+      "run: beach cluster recover " +
+          directory);
 }
 
 Status CheckHasNoOwnKeys(const Db& db, const std::string& path, std::uint64_t wall_ms) {

@@ -444,8 +444,8 @@ class StoppedMember {
     if (report.log.error().code() != Code::kCorruption || report.log_salvaged)
       return report.log.error();
     return Error(Code::kCorruption,
-                 fmt::format("{}; to go on without the log, and lose the writes after index {}, "
-                             "move {} away",
+                 fmt::format("{}. No entry after index {} is usable, however. To give up any "
+                             "later writes, move {} away, and repeat this command",
                              report.log.error().message(), report.applied.position.index,
                              RaftDirectory(directory_)));
   }
@@ -591,11 +591,13 @@ Result<NodeIdentity> Recover(const std::string& directory, const Options& option
 Status CheckLostNodes(const MemberReport& root, std::span<const NodeId> lost) {
   const auto refusal = [](const char* why) { return Error(Code::kInvalidArgument, why); };
   const auto is_lost = [lost](NodeId node) { return std::ranges::count(lost, node) > 0; };
+  const auto can_vote = [&](const Member& one) {
+    return one.voter && !is_lost(one.id) &&
+           (one.id != root.node.identity.node || root.HasSoundLog());
+  };
   const auto keeps_quorum = [&](const Membership& members) {
-    return std::cmp_greater_equal(
-        std::ranges::count_if(members.members,
-                              [&](const Member& one) { return one.voter && !is_lost(one.id); }),
-        members.majority());
+    return std::cmp_greater_equal(std::ranges::count_if(members.members, can_vote),
+                                  members.majority());
   };
   if (!root.members.sharding)
     return refusal("this node does not know that its cluster is sharded: recover another survivor");

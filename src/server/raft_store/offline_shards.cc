@@ -89,14 +89,14 @@ Result<std::string> StoppedShardedNode::Discard(ShardNumber shard) {
   const bool can_have_others =
       cluster.members.size() != 1 && (!cluster.sharding || cluster.sharding->replicas > 1);
   // A replica that cannot be inspected is damaged, which is the reason for this operation. One
-  // without its log may not know the other replicas.
+  // without a sound log may not know the other replicas.
   if (const Result<MemberReport> report = Inspect(shard);
-      report.ok() && report->log.ok() && !(report->log_lost && can_have_others) &&
+      report.ok() && (report->HasSoundLog() || !can_have_others) &&
       report->members.IsVoter(file_.node) && report->members.voters() == 1) {
     return Refusal(fmt::format(
-        "this node is the only voter of shard {}, so no other node could replace its replica: "
-        "restore a backup if the replica is damaged",
-        shard));
+        "this node is the only voter of shard {0}, so no other node could replace its replica: "
+        "if that is damaged, run beach cluster recover {1} --shard {0}, or restore a backup",
+        shard, directory_));
   }
   FileSystem& fs = options_.environment->file_system();
   const std::string path = ReplicaPath(directory_, shard);

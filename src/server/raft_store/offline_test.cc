@@ -166,7 +166,8 @@ TEST(MemberDirectoryTest, NodeHasTheDocumentedFormatAndDamageIsReported) {
     m.disk.SetContents("/d/NODE", damaged);
     EXPECT_TRUE(IsRefused(ReadNodeIdentity(m.disk, "/d"), "joins as a new member")) << i;
   }
-  m.disk.SetContents("/d/NODE", EncodeTextLine("beachdb-node 4 more"));
+  m.disk.SetContents(
+      "/d/NODE", EncodeTextLine("beachdb-node " + std::to_string(kProtocolVersion + 1) + " more"));
   EXPECT_TRUE(IsRefused(ReadNodeIdentity(m.disk, "/d"), "use a newer build"));
 }
 
@@ -641,6 +642,7 @@ TEST(OfflineTest, RecoverKeepsTheEntriesBeforeADamagedOne) {
   const NodeIdentity old = machine.MakeMember(false, false);
   {
     const auto log = *RaftLog::Open(machine.world, "/d/raft", {old.cluster});
+    log->StateEnds();
     log->Append({4, 2, EntryKind::kData, std::make_shared<const std::string>("damaged")}, 2);
     ASSERT_TRUE(log->Sync().ok() && log->Settle().ok());
   }
@@ -876,8 +878,19 @@ TEST(OfflineShardsTest, TheOnlyNodeKeepsAReplicaWithoutItsLog) {
   MakeShardedNode(m);
   ASSERT_TRUE(RecoverRoot("/d", m.options(), std::vector<NodeId>{98, 99}).ok());
   ASSERT_TRUE(StoppedShardedNode::Lock("/d", m.options())->Recover(4).ok());
+  m.disk.SetContents("/d/shards/4/raft/VOTE", "garbage");
+  EXPECT_TRUE(IsRefused(StoppedShardedNode::Lock("/d", m.options())->Discard(4), "only voter"));
   ASSERT_TRUE(RemoveTree(m.disk, "/d/shards/4/raft").ok());
   EXPECT_TRUE(IsRefused(StoppedShardedNode::Lock("/d", m.options())->Discard(4), "only voter"));
+}
+
+TEST(OfflineShardsTest, ADamagedRootDoesNotCountTowardsTheQuorum) {
+  Machine m;
+  MakeShardedNode(m);
+  m.disk.SetContents("/d/raft/VOTE", "garbage");
+  EXPECT_TRUE(IsRefused(RecoverRoot("/d", m.options(), {}), "have a quorum"));
+  ASSERT_TRUE(RecoverRoot("/d", m.options(), std::vector<NodeId>{99}).ok());
+  EXPECT_EQ(RecoveredReportOn(m, kRootShard).value().members.voters(), 1u);
 }
 
 TEST(OfflineShardsTest, ADiscardedReplicaKeepsItsFilesDespitePowerCuts) {

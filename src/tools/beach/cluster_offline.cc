@@ -44,8 +44,7 @@ std::vector<std::string> OfflineProblems(const MemberReport& report) {
     problems.push_back("the log is unreadable: " + report.log.error().message());
   if (report.log_salvaged) {
     problems.push_back(
-        fmt::format("a recovery keeps the entries up to index {}, and loses any "
-                    "later ones",
+        fmt::format("a recovery keeps the entries up to index {}, and loses any later ones",
                     report.last.index));
   }
   // An interrupted operation may have removed the log on purpose.
@@ -220,6 +219,10 @@ Outcome RecoverCluster(const Common& common, const ClusterArguments& arguments, 
   ASSIGN_OR_RETURN(const MemberReport report, cluster::Inspect(directory, OfflineOptions()));
   RETURN_IF_ERROR(report.database);
   if (report.node.identity.sharded) {
+    // The only node of a cluster has no lost members that it could name.
+    if (report.members.members.size() == 1 &&
+        (!report.HasSoundLog() || report.node.unfinished == cluster::Unfinished::kRecover))
+      return RecoverShardedRoot(common, arguments, console);
     return Error(Code::kInvalidArgument,
                  directory +
                      " belongs to a sharded cluster: recover its root with --lost MEMBERS, or a "
@@ -268,9 +271,8 @@ Outcome RecoverCluster(const Common& common, const ClusterArguments& arguments, 
 Outcome LeaveCluster(const Common& common, const ClusterArguments& arguments, Console& console) {
   RETURN_IF_ERROR(AllowOfflineChange(common, arguments.directory));
   const auto remove_lead = [](Db& db, std::int64_t lead_ms) -> Status {
-    ASSIGN_OR_RETURN(const std::vector<std::string> warnings,
-                     archive::RemoveClockLead(db, lead_ms, RestartIndexes));
-    for (const std::string& warning : warnings) Say("beach", "note: " + warning);
+    // The warning of a restore does not apply, because this machine's clock judges the TTLs next.
+    RETURN_IF_ERROR(archive::RemoveClockLead(db, lead_ms, RestartIndexes));
     return OkStatus();
   };
   RETURN_IF_ERROR(cluster::Leave(arguments.directory, OfflineOptions(), remove_lead));
