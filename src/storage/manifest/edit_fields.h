@@ -16,6 +16,10 @@
 
 namespace beachdb {
 
+// A flag in FileHeader::compatible_features. It announces that the writer of the MANIFEST maintains
+// the fields kRequiredLogs, kEditCount and kClock.
+inline constexpr std::uint32_t kFeatureDependencies = 1;
+
 namespace edit_tag {
 // The next three tags appear only in the first record of a MANIFEST, which is a snapshot of the
 // whole state.

@@ -10,6 +10,7 @@
 #include "format/current.h"
 #include "format/file_names.h"
 #include "format/text_line.h"
+#include "manifest/edit_fields.h"
 #include "manifest/manifest_reader.h"
 #include "manifest/manifest_snapshot.h"
 #include "record/record_writer.h"
@@ -377,8 +378,10 @@ Status Manifest::MakeReady(File& file, std::string_view bytes, std::uint64_t num
 
 std::string Manifest::Encode(Clock& clock, const FileIdentity& identity, const ManifestState& state,
                              std::uint64_t next_file_number) {
+  const std::uint32_t compatible = state.edit_count != 0 ? kFeatureDependencies : 0;
   std::string bytes = EncodeFileHeader({.magic = std::string(kManifestMagic),
                                         .incompatible_features = state.features,
+                                        .compatible_features = compatible,
                                         .identity = identity,
                                         .created_micros = clock.WallMicros()});
   const RecordWriter writer(identity);

@@ -88,6 +88,20 @@ TEST(ManifestTest, WhatWasAppliedIsThereAfterRecovery) {
   EXPECT_EQ((*manifest)->state().version->levels[1][0]->smallest, "n");
 }
 
+// A release up to 0.5.0 has switched to a MANIFEST without an edit count, and a power cut has
+// brought the earlier one back.
+TEST(ManifestTest, ThePredecessorOfAManifestWithoutAnEditCountIsNoSecondState) {
+  World world;
+  const auto first = world.Create();
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE((*first)->Apply(Replace(**first, "m")).ok());
+  ManifestState live = (*first)->state();
+  live.edit_count = 1;
+  const FileIdentity identity{kDatabase, (*first)->NewFileNumber()};
+  EXPECT_EQ(*FindNewerManifest(world.fs, kDir, identity, live), std::nullopt);
+  --live.last_seqno;  // A checkpoint has a higher number too, but fewer writes.
+  EXPECT_EQ(*FindNewerManifest(world.fs, kDir, identity, live), (*first)->file_number());
+}
+
 // A process is killed before it syncs an edit. The next one reads that edit and writes a new
 // MANIFEST, but loses power before it switches CURRENT.
 TEST(ManifestTest, ALeftoverThatIsOneEditAheadIsNoSecondState) {

@@ -12,6 +12,9 @@ namespace {
 bool IsAhead(const LoadedManifest& other, bool has_higher_number, const ManifestState& live) {
   // An edit is appended only after CURRENT durably names the file, so CURRENT has gone back.
   if (has_higher_number && !other.last_edit.empty()) return true;
+  // A release up to 0.5.0 drops the edit count, so the predecessor of its MANIFEST may have more
+  // edits. A predecessor never has more writes.
+  if (!has_higher_number && other.state.last_seqno <= live.last_seqno) return false;
   // A leftover can be ahead by one edit, which was not synced and which a power cut has removed
   // from the live MANIFEST.
   return other.has_edit_count && other.state.edit_count > live.edit_count + 1;
