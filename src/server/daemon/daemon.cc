@@ -57,11 +57,11 @@ int ExitCodeFor(const Error& error) {
 
 // Returns the remedy for damage in the data directory, or nothing if the error names its own.
 std::string RemedyFor(const Error& error, const std::string& directory) {
-  const auto says = [&](const char* text) {
+  const auto says = [&](const std::string& text) {
     return error.message().find(text) != std::string::npos;
   };
-  if (error.code() != Code::kCorruption || says("beach cluster") || says("an empty directory"))
-    return {};
+  if (error.code() != Code::kCorruption || says("beach cluster")) return {};
+  if (says("an empty directory") && !says("beach salvage")) return {};
   const auto has = [&](std::string_view name) {
     const Result<bool> exists = PosixFileSystem().Exists(JoinPath(directory, name));
     return exists.ok() && *exists;
@@ -70,6 +70,7 @@ std::string RemedyFor(const Error& error, const std::string& directory) {
   if (has(kRestoringName) && !has(kCurrentName)) return {};
   if (has(kNodeName))
     return "; if the other nodes have a quorum, run: beach cluster rejoin " + directory;
+  if (says("beach salvage " + directory)) return {};
   return "; restore a backup, or save what can be read: beach salvage " + directory + " NEW";
 }
 

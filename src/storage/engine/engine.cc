@@ -19,6 +19,7 @@
 #include "read/point_reader.h"
 #include "recovery/database_directory.h"
 #include "recovery/recovery.h"
+#include "recovery/remedies.h"
 #include "tree/open_tables.h"
 #include "tree/sizes.h"
 #include "write/bulk_load.h"
@@ -108,8 +109,11 @@ Result<std::unique_ptr<Engine>> Engine::Open(const std::string& directory, const
   auto entered = EnterToWrite(fs, Logger(options.log), *path, options);
   if (!entered.ok()) return entered.error().WithContext("opening " + directory + ": ");
   std::unique_ptr<Engine> engine(new Engine(*path, std::move(*entered), options));
-  RETURN_IF_ERROR(engine->Start().WithContext("opening " + directory + ": "));
-  return engine;
+  const Status started = engine->Start().WithContext("opening " + directory + ": ");
+  if (started.ok()) return engine;
+  // A salvaged copy would not match the caller's log.
+  if (options.log_owner == LogOwner::kCaller) return started.error();
+  return WithSalvageAdvice(started.error(), directory);
 }
 
 Status Engine::Start() {
@@ -265,9 +269,9 @@ Engine::~Engine() {
 void Engine::SetClock(std::function<Moment()> read) {
   context_.expiry.Set(std::move(read));
   context_.idle.RemindIn(IdleTimer::kReminderNanos);
-  if (write_path_ == nullptr) return;
-  context_.expiry.Observe();
-  write_path_->RecordDurable();  // The edit also stores the clock.
+  // The task also reads and records the clock. This thread must not call the new function, because
+  // the caller may hold a lock that the function needs.
+  if (write_path_ != nullptr) write_path_->RecordDurable();
 }
 
 Status Engine::SetMemoryBudget(std::size_t bytes) {

@@ -272,15 +272,34 @@ TEST_F(ReturningFilesTest, TheIdentityAndTheManifestOfAUsedDatabaseAreSetAside) 
   EXPECT_EQ(*Db::Open("/db", options_)->Get("conch"), "spiral");
 }
 
-TEST_F(ReturningFilesTest, ADamagedManifestWithEditsIsSetAside) {
-  ASSERT_TRUE(Db::Open("/db", options_)->Put("conch", "spiral").ok());
-  Files kept = Read("MANIFEST");
-  kept.begin()->second[70] ^= 1;
-  kept.merge(Read("IDENTITY"));
-  TakeAway("");
-  Return(kept);
-  ASSERT_TRUE(Db::Open("/db", options_).ok());
-  EXPECT_EQ(NotSetAside(kept), std::vector<std::string>());
+TEST_F(ReturningFilesTest, TheRemainsOfAUsedDatabaseAreNotTakenForANewOne) {
+  Files killed;
+  {
+    Db db = Db::Open("/db", options_).value();
+    ASSERT_TRUE(db.Put("conch", "spiral").ok());
+    killed = Read();
+  }
+  const std::vector<std::vector<std::string>> kRemains = {
+      {"MANIFEST"}, {"MANIFEST", "IDENTITY"}, {"EVENTS", "IDENTITY"}};
+  for (const std::vector<std::string>& remains : kRemains) {
+    for (const bool is_damaged : {false, true}) {
+      SCOPED_TRACE(remains.front() + " and " + remains.back());
+      TakeAway("");
+      Return(killed);
+      Files left;
+      for (const std::string& part : remains) left.merge(Read(part));
+      if (is_damaged) left.rbegin()->second.back() ^= 1;
+      TakeAway("");
+      Return(left);
+      const Result<Db> refused = Db::Open("/db", options_);
+      ASSERT_FALSE(refused.ok());
+      EXPECT_NE(refused.error().message().find("CURRENT is missing, but " + remains.front()),
+                std::string::npos)
+          << refused.error().message();
+      TakeAway("LOCK");
+      EXPECT_TRUE(Read() == left);
+    }
+  }
 }
 
 TEST_F(ReturningFilesTest, AnIdentityWithoutAnyOtherFileIsSetAside) {

@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "record/record_format.h"
+#include "recovery/remedies.h"
 #include "wal/log_reader.h"
 
 namespace beachdb {
@@ -131,14 +132,6 @@ Status CheckUsedLog(FileSystem& fs, const std::string& directory, const Database
   return Error(Code::kCorruption,
                fmt::format("{} is truncated: its size is {}, the MANIFEST says at least {}", path,
                            size, log.size));
-}
-
-std::string MixedStatesRemedy(const std::string& directory) {
-  return fmt::format(
-      "the directory holds files of two states of the database, as after a backup was unpacked "
-      "over it: to return to the backup, unpack it into an empty directory; to continue with the "
-      "newer state, copy that into a new database (beach salvage {} NEW)",
-      directory);
 }
 
 }  // namespace beachdb

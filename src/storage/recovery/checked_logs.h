@@ -31,7 +31,4 @@ Result<RecoveryReport> RecoverCheckedLogs(FileSystem& fs, const std::string& dir
 Status CheckUsedLog(FileSystem& fs, const std::string& directory, const DatabaseId& database,
                     const UsedLog& log, std::uint64_t records_end);
 
-// Returns the advice for a directory that holds the files of two states of the database.
-std::string MixedStatesRemedy(const std::string& directory);
-
 }  // namespace beachdb

@@ -14,13 +14,17 @@
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "format/text_line.h"
-#include "manifest/manifest_reader.h"
+#include "io/labelled_file.h"
+#include "manifest/manifest_snapshot.h"
 #include "manifest/newer_manifest.h"
+#include "record/record_format.h"
 #include "recovery/checked_logs.h"
 #include "recovery/file_owner.h"
+#include "recovery/remedies.h"
 #include "recovery/replay.h"
 #include "recovery/unreplayed_logs.h"
 #include "sstable/table.h"
+#include "tree/event_label.h"
 #include "wal/log_recovery.h"
 
 namespace beachdb {
@@ -60,17 +64,35 @@ void RemoveOrphan(const EngineContext& context, const std::string& name) {
   context.logger.Info("removed orphan " + name + (removed.ok() ? "" : ": " + removed.ToString()));
 }
 
-// Returns an error if the manifest lists a table. The creation of a database never writes such a
-// manifest, so the directory is that of a used database whose other files are missing.
-Status RefuseUsedManifest(const EngineContext& context, std::uint64_t number) {
-  const auto loaded = LoadManifest(context.fs, context.directory, number, context.database);
-  if (!loaded.ok()) return loaded.error().code() == Code::kCorruption ? OkStatus() : loaded.error();
-  if (loaded->state.version->AllFiles().empty()) return OkStatus();
-  return Error(Code::kCorruption,
-               context.directory + ": CURRENT and the tables are missing, but " +
-                   ManifestName(number) +
-                   " lists tables: restore the missing files, or move the others away to start "
-                   "an empty database");
+// Returns the size, in bytes, of the MANIFEST `number` if the creation of a database has written
+// it.
+std::uint64_t SizeOfNewManifest(std::uint64_t number) {
+  ManifestState state;
+  state.edit_count = 1;
+  return kFileHeaderSize + RecordSize(EncodeSnapshot(state, number + 1).front().size());
+}
+
+// Returns whether the file `name` cannot be the leftover of an interrupted creation.
+Result<bool> ShowsUsedDatabase(FileSystem& fs, const std::string& directory,
+                               const std::string& name) {
+  const std::optional<ParsedName> file = ParseFileName(name);
+  if (!file) return false;
+  const std::string path = JoinPath(directory, name);
+  if (file->type == FileType::kTable || file->type == FileType::kLog) {
+    return IsOfSomeDatabase(fs, directory, name, *file);
+  }
+  if (file->type == FileType::kManifest) {
+    ASSIGN_OR_RETURN(const bool is_manifest, IsOfSomeDatabase(fs, directory, name, *file));
+    if (!is_manifest) return false;
+    ASSIGN_OR_RETURN(const std::uint64_t size, fs.FileSize(path));
+    return size > SizeOfNewManifest(file->number);
+  }
+  if (file->type != FileType::kEvents) return false;
+  // Without IDENTITY, the database has been removed, and only its event log was kept.
+  ASSIGN_OR_RETURN(const bool has_identity, fs.Exists(JoinPath(directory, kIdentityName)));
+  if (!has_identity) return false;
+  ASSIGN_OR_RETURN(const auto events, ReadLabelledFile(fs, path, kEventLabel));
+  return events.has_value();
 }
 
 Status WriteIdentity(const EngineContext& context, std::string_view name, std::string_view line) {
@@ -78,14 +100,11 @@ Status WriteIdentity(const EngineContext& context, std::string_view name, std::s
   return context.fs.WriteFileSynced(PathOf(context, name), line, "identity_sync");
 }
 
-// Returns whether the earlier database may have accepted writes. That requires a file that is
-// created after CURRENT, or one of `manifests` with at least the size of an empty snapshot.
+// Returns whether the creation of the earlier database may have finished. That requires RESERVE,
+// which is created after CURRENT, or one of `manifests` with at least the size of an empty
+// snapshot.
 Result<bool> MayHaveBeenUsed(const EngineContext& context,
                              const std::vector<std::string>& manifests) {
-  for (const std::string_view name : {kEventsName, kReserveName}) {
-    ASSIGN_OR_RETURN(const bool exists, context.fs.Exists(PathOf(context, name)));
-    if (exists) return true;
-  }
   for (const std::string& name : manifests) {
     const std::uint64_t number = ParseFileName(name).value_or(ParsedName{}).number;
     const std::string empty =
@@ -93,7 +112,7 @@ Result<bool> MayHaveBeenUsed(const EngineContext& context,
     ASSIGN_OR_RETURN(const std::uint64_t size, context.fs.FileSize(PathOf(context, name)));
     if (size >= empty.size()) return true;
   }
-  return false;
+  return context.fs.Exists(PathOf(context, kReserveName));
 }
 
 // Keeps the IDENTITY and the manifests of an earlier database under other names, because its WAL
@@ -150,9 +169,7 @@ Status ClearEarlierTry(EngineContext& context) {
     const auto file = ParseFileName(name);
     if (!earlier.ok() || !file || file->type != FileType::kManifest) continue;
     ASSIGN_OR_RETURN(const bool left, owner.IsOurs(name, *file));
-    if (!left) continue;
-    RETURN_IF_ERROR(RefuseUsedManifest(context, file->number));
-    leftovers.push_back(name);
+    if (left) leftovers.push_back(name);
   }
   ASSIGN_OR_RETURN(const bool was_used, MayHaveBeenUsed(context, leftovers));
   // A valid IDENTITY without any MANIFEST may belong to a database whose other files will return.
@@ -205,21 +222,16 @@ Status CheckCurrentNotLost(FileSystem& fs, const std::string& directory) {
                                         "the directory, then restore again");
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
-  std::string data;  // the name of a table or WAL file, if there is one
   for (const std::string& name : names) {
-    const auto file = ParseFileName(name);
-    if (!file || (file->type != FileType::kTable && file->type != FileType::kLog)) continue;
-    ASSIGN_OR_RETURN(const bool found, IsOfSomeDatabase(fs, directory, name, *file));
-    if (!found) continue;
-    data = name;
-    break;
+    ASSIGN_OR_RETURN(const bool is_used, ShowsUsedDatabase(fs, directory, name));
+    if (!is_used) continue;
+    return Error(Code::kCorruption,
+                 directory + ": CURRENT is missing, but " + name +
+                     " is here: restore CURRENT (it names the newest MANIFEST) and any other "
+                     "missing files, copy what can be read into a new database (beach salvage), or "
+                     "move the files away to start an empty one");
   }
-  if (data.empty()) return OkStatus();
-  return Error(Code::kCorruption,
-               directory + ": CURRENT is missing, but " + data +
-                   " is here: restore CURRENT (it names the newest MANIFEST), copy what can be "
-                   "read into a new database (beach salvage), or move the files away to start "
-                   "an empty one");
+  return OkStatus();
 }
 
 Result<std::unique_ptr<Manifest>> OpenManifest(EngineContext& context) {

@@ -7,13 +7,10 @@
 
 #include "base/try.h"
 #include "format/text_line.h"
+#include "tree/event_label.h"
 
 namespace beachdb {
 namespace {
-
-// Every line of EVENTS.log starts with these bytes. The database checks for them to recognize an
-// existing file as its own event log.
-constexpr std::string_view kFirstBytes = R"({"time":")";
 
 // Halve leaves a file of up to this many bytes alone, because it takes only two disk blocks.
 constexpr std::uint64_t kHalvedBytesMin = 8u << 10;
@@ -47,9 +44,9 @@ void EventLog::OpenFile(Executor& executor) {
 Status EventLog::OpenAtPath() {
   ASSIGN_OR_RETURN(const bool exists, fs_.Exists(path_));
   ASSIGN_OR_RETURN(auto file, fs_.Open(path_, exists ? OpenMode::kReadWrite : OpenMode::kCreate));
-  std::string front(kFirstBytes.size(), '\0');
+  std::string front(kEventLabel.size(), '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file->ReadAt(0, front));
-  if (!MayBeginWith({front.data(), got}, kFirstBytes)) {
+  if (!MayBeginWith({front.data(), got}, kEventLabel)) {
     return Error(
         Code::kInvalidArgument,
         path_ + " was not created by the database: move it away so that events can be written");

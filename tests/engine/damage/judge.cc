@@ -227,6 +227,9 @@ Verdict Judge(const Sample& sample, const Damage& damage) {
   } else {
     Notes notes(damage);
     notes.Add("open", db.error());
+    if (db.error().message().find("beach salvage") == std::string::npos) {
+      notes.Wrong("the refusal does not say how to continue: " + db.error().ToString());
+    }
     if (!fs.Holds(damage.image, "LOCK")) notes.Wrong("the refused open has changed files");
     verdict = notes.Sum();
   }
