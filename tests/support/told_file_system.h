@@ -19,7 +19,7 @@
 namespace beachdb {
 
 // Wraps a file system and invokes a callback before every read operation. Any attempt to modify a
-// file fails the test. The class is not thread-safe.
+// file fails the test, but a WAL file may be synced. The class is not thread-safe.
 class ToldFileSystem final : public FileSystem {
  public:
   ToldFileSystem(FileSystem& base, std::function<void()> before)
@@ -90,7 +90,7 @@ class ToldFileSystem final : public FileSystem {
     void Prefetch(std::uint64_t, std::uint64_t) override {}
     std::size_t alignment() const override { return base_->alignment(); }
     Status WriteAt(std::uint64_t, std::string_view) override { return Never(); }
-    Status Sync() override { return Never(); }
+    Status Sync() override { return path().ends_with(".wal") ? base_->Sync() : Never(); }
     Status Allocate(std::uint64_t) override { return Never(); }
     Status Truncate(std::uint64_t) override { return Never(); }
     Result<std::span<char>> Map(std::uint64_t) override { return Never().error(); }

@@ -2,7 +2,7 @@
 //   1. If the directory has changed, read the new manifest edits, and list the WAL files.
 //   2. Read the new records of each WAL file, newest file first.
 //   3. Read the new manifest edits, after checking that the manifest is still the live one.
-//   4. Open the new tables.
+//   4. Sync the new records (followed_sync.h), and open the new tables.
 //   5. Apply the records of the WAL files that are not obsolete, and publish the result.
 //
 // The result contains every write that was acknowledged before the call. Such a write was in a
@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "engine/followed_sync.h"
 #include "format/file_names.h"
 #include "tree/sizes.h"
 
@@ -114,6 +115,7 @@ Result<bool> Follower::ApplyCollected() {
       next = record.next_seqno();
     }
   }
+  if (!collected.empty()) SyncFollowedLogs(context_, state, collected.rbegin()->first, next - 1);
   const bool edited = state.version != tree_.version();
   if (edited) {
     RETURN_IF_ERROR(HoldTables(*state.version));

@@ -8,7 +8,7 @@
 //   3. Read the manifest again. It says which WAL files hold data that is not in tables. None of
 //      them was deleted before step 2, because the writer updates the manifest first.
 //   4. Open every table file. After that, it does not matter if the writer deletes them.
-//   5. Replay the copies of the WAL files into memory.
+//   5. Replay the copies of the WAL files into memory, and sync the files (followed_sync.h).
 // If a step finds an inconsistency, such as a table that was deleted between steps 3 and 4 or a
 // manifest that was replaced, the whole procedure starts again. Real corruption is recognized
 // because it produces the same error message twice in a row.
@@ -33,6 +33,7 @@
 #include "base/try.h"
 #include "engine/engine.h"
 #include "engine/find_database.h"
+#include "engine/followed_sync.h"
 #include "engine/follower.h"
 #include "format/file_names.h"
 #include "format/identity.h"
@@ -42,6 +43,7 @@
 #include "recovery/database_directory.h"
 #include "recovery/file_owner.h"
 #include "recovery/recovery.h"
+#include "recovery/remedies.h"
 #include "recovery/replay.h"
 #include "tree/sizes.h"
 
@@ -191,9 +193,11 @@ Result<std::unique_ptr<Engine>> Engine::OpenReadOnly(const std::string& director
                             std::make_unique<ReadOnlyEnvironment>(world, std::move(entered))));
     return engine->StartReadOnly();
   };
-  RETURN_IF_ERROR(
-      RepeatBesideWriter("open", open, [&] { return "opening " + directory + " read-only: "; }));
-  return engine;
+  const Status opened =
+      RepeatBesideWriter("open", open, [&] { return "opening " + directory + " read-only: "; });
+  if (opened.ok()) return engine;
+  if (options.log_owner == LogOwner::kCaller) return opened.error();
+  return WithSalvageAdvice(opened.error(), directory);
 }
 
 Status Engine::Refresh() {
@@ -278,6 +282,8 @@ Status Follower::Load(const ManifestState& first) {
     position_.log = report.extents.back().number;
     position_.offset = report.extents.back().end;
   }
+  files_.DropLogs();
+  SyncFollowedLogs(context_, state, position_.log, position_.seqno);
   directory_.Forget();
   Install(state);
   // The three other files are IDENTITY, CURRENT and the manifest.

@@ -149,7 +149,8 @@ TEST_F(ReadOnlyTest, ChangesNothingInTheDirectory) {
       EXPECT_EQ(*reader.Get(KeyInOrder(2999)), ValueInOrder(2999));
       EXPECT_TRUE(reader.Verify()->problems.empty());
     }
-    EXPECT_EQ(world.faults().ChangeCount(), 0u);
+    // A sync of the WAL changes no byte.
+    EXPECT_EQ(world.faults().ChangeCount(), world.faults().Count(FileOp::kSync));
     EXPECT_EQ(world.faults().Count(FileOp::kLock), 0u);
     EXPECT_EQ(Contents(directory), before);
     EXPECT_EQ(fs::last_write_time(directory), written);

@@ -244,7 +244,7 @@ TEST_F(RefreshTest, TheCostIsProportionalToTheChange) {
       calls_ = 0;
       const std::uint64_t bytes = reader_files_.bytes_read();
       Must(reader_->Refresh());
-      EXPECT_LE(calls_, puts == 0 ? 9u : 11u) << puts << " puts";
+      EXPECT_LE(calls_, puts == 0 ? 9u : 13u) << puts << " puts";
       EXPECT_LE(reader_files_.bytes_read() - bytes, 8u << 10) << puts << " puts";
       EXPECT_EQ(reader_->GetStats().last_seqno, written_);
     }
@@ -324,6 +324,46 @@ TEST_F(RefreshTest, AFailedRefreshLeavesTheOldStateAndCanBeRepeated) {
   Must(reader_->Refresh());
   reader_world_.RunTasks();
   EXPECT_EQ(reader_files_.open_files(), reader_->GetStats().tables.size() + 1);
+}
+
+// The failed sync leaves the files as they are while a sync is still running.
+TEST_F(RefreshTest, ASyncedWriteThatTheReaderShowsSurvivesAPowerCut) {
+  for (const bool opens_late : {false, true}) {
+    SCOPED_TRACE(opens_late ? "open" : "refresh");
+    OpenWriter();
+    PutInOrder(1);
+    if (!opens_late) OpenReader();
+    // The write depends on the buffered writes in an older WAL file.
+    const std::string first_log = LogPath();
+    while (disk_.Contents(first_log).find(KeyInOrder(written_ - 1)) != std::string::npos) {
+      PutInOrder(1);
+    }
+    writer_faults_.Inject({.ops = {FileOp::kSync}, .name = ".wal"});
+    ASSERT_FALSE(writer_->Put(KeyInOrder(written_), ValueInOrder(written_)).ok());
+    ++written_;
+    opens_late ? OpenReader() : Must(reader_->Refresh());
+    ASSERT_EQ(PrefixIn(*reader_), written_);
+    reader_.reset();
+    CrashWriter();
+    disk_.CutPower({DataFate::kLost, NameFate::kPrefix}, 1);
+    OpenWriter();
+    EXPECT_EQ(PrefixIn(*writer_), written_);
+    writer_.reset();
+  }
+}
+
+TEST_F(RefreshTest, BufferedWritesCostTheReaderNoSync) {
+  OpenWriter();
+  PutInOrder(5);
+  OpenReader();
+  PutInOrder(5);
+  Must(reader_->Refresh());
+  EXPECT_EQ(PrefixIn(*reader_), written_);
+  EXPECT_EQ(reader_faults_.Count(FileOp::kSync), 0u);
+  PutInOrder(1, {.durability = Durability::kSync});
+  Must(reader_->Refresh());
+  Must(reader_->Refresh());
+  EXPECT_EQ(reader_faults_.Count(FileOp::kSync), 1u);
 }
 
 TEST_F(RefreshTest, LostWritesDisappearAlthoughTheirSeqnosAreReused) {

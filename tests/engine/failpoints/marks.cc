@@ -24,8 +24,11 @@ constexpr struct {
 } kNotASite[] = {
     {"storage/write/write_path.cc", "log->Sync("},     // LogWriter::Sync has its own failpoints
     {"storage/write/write_path.cc", "active->Sync("},  // also calls LogWriter::Sync
-    {"storage/wal/log_writer.cc", "fs.RemoveFile("},   // best-effort cleanup after an error
-    {"storage/wal/log_writer.cc", "file.Truncate("},   // undoes a partial allocation on a full disk
+    // A reader repeats the writer's wal_sync, and no step depends on that.
+    {"storage/engine/followed_sync.cc", "older->Sync("},
+    {"storage/engine/followed_sync.cc", "newest->Sync("},
+    {"storage/wal/log_writer.cc", "fs.RemoveFile("},  // best-effort cleanup after an error
+    {"storage/wal/log_writer.cc", "file.Truncate("},  // undoes a partial allocation on a full disk
     {"storage/tree/space_reserve.cc", "file->Truncate("},  // the reserve file holds no data
     {"storage/tree/space_reserve.cc", "file)->Truncate("},
     {"storage/tree/space_reserve.cc", "fs_.RemoveFile("},
