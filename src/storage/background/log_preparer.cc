@@ -81,8 +81,11 @@ void LogPreparer::RecordTask(Seqno durable_seqno) {
 // A full disk is no error here. Its remaining space is left to the flushes, which soon move the
 // writes into tables, and a writer that needs a permission for its WAL file writes that itself.
 void LogPreparer::Record(std::uint64_t prepared, Seqno durable_seqno) {
-  const Status recorded = jobs_.health.Survive(
-      [&] { return MayRecord() ? jobs_.tree.RecordLogs(prepared, durable_seqno) : OkStatus(); });
+  const Status recorded = jobs_.health.Survive([&] {
+    if (!MayRecord()) return OkStatus();
+    jobs_.engine.expiry.Observe();
+    return jobs_.tree.RecordLogs(prepared, durable_seqno);
+  });
   if (!recorded.ok() && MayBeInstalled(recorded.error())) jobs_.health.Poison(recorded.error());
 }
 

@@ -71,6 +71,15 @@ TEST_F(OwnClockTest, TheClockIsRecordedAfterAKillAndInACheckpoint) {
   }
 }
 
+// The caller may hold a lock that the function takes.
+TEST_F(OwnClockTest, SetClockDoesNotCallTheClock) {
+  Db db = Open();
+  int calls = 0;
+  ASSERT_TRUE(db.SetClock([&calls] { return static_cast<std::uint64_t>(++calls); }).ok());
+  EXPECT_EQ(calls, 0);
+  ASSERT_TRUE(db.Close().ok());
+}
+
 TEST_F(OwnClockTest, AReplicaKeepsWhatItsLogMayStillRead) {
   options_.log_owner = LogOwner::kCaller;
   now_ = world_.clock().WallMicros() / 1'000'000;

@@ -19,8 +19,10 @@ void ExpiryClock::Set(std::function<Moment()> read) {
   const Reader& newest = installed_.emplace_back(std::move(read));
   {
     MutexLock recording(record_mu_);
-    // The horizon of an earlier clock means nothing for the new one.
-    if (newest || is_callers()) record_ = {newest ? ClockKind::kNearSystem : ClockKind::kSystem};
+    // The horizon of a replaced clock means nothing for the new one. The record from the manifest
+    // stays until the new clock has been read.
+    if (is_callers()) record_ = {};
+    if (newest && record_.kind == ClockKind::kSystem) record_.kind = ClockKind::kNearSystem;
     callers_.store(newest ? &newest : nullptr, std::memory_order_release);
   }
   // Call Use(), which lets compactions remove expired values, only after the new clock is

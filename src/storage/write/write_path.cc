@@ -375,6 +375,7 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
   }
   context_.empty_ranges.ForgetUpTo(kMaxSeqno);
   context_.idle.NoteWrite();
+  context_.expiry.Observe();  // The edit also stores the clock.
   RETURN_IF_ERROR(background_.InstallTables(tables, seqno));
   last_seqno_ = sealed_seqno_ = seqno;
   durable_seqno_.store(seqno, std::memory_order_relaxed);
