@@ -12,6 +12,7 @@
 #include "daemon/flag_keeper.h"
 #include "daemon/rdb_sender.h"
 #include "daemon/replica_workers.h"
+#include "daemon/startup/copied_clock.h"
 #include "inspector/archive_search.h"
 #include "predecessor/takeover.h"
 #include "raft_store/applied_state.h"
@@ -172,6 +173,7 @@ Status Server::OpenDatabase() {
       RETURN_IF_ERROR(cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory));
       if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart(engine));
       RETURN_IF_ERROR(predecessor::TakeOverFromRedis(service_, context_.should_stop));
+      RETURN_IF_ERROR(ConvertCopiedClock(shard_.directory, engine));
       RETURN_IF_ERROR(shard_.db.Open());
       RETURN_IF_ERROR(RefuseCopyOfShard(shard_));
       RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
@@ -188,6 +190,9 @@ Status Server::OpenDatabase() {
         settings.dir);
   }
   RETURN_IF_ERROR(predecessor::TakeOverFromRedis(service_, context_.should_stop));
+  if (settings.cluster != service::kClusterJoin &&
+      cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory).ok())
+    RETURN_IF_ERROR(ConvertCopiedClock(shard_.directory, engine));
   cluster::NodeOptions options{
       .engine = engine, .version = context_.peer_version, .ttl_clock = context_.ttl_clock};
   ASSIGN_OR_RETURN(options.listeners, ListenOn(context_.network, settings, settings.peer_port));
