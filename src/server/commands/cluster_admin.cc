@@ -18,7 +18,6 @@
 #include "reports/cluster_report.h"
 #include "reports/node_stats.h"
 #include "reports/shard_facts.h"
-#include "reports/spared_data.h"
 #include "server_base/cluster_control.h"
 #include "server_base/shard_status.h"
 #include "service/call.h"
@@ -231,9 +230,7 @@ Status AdministerCluster(Call& call) {
     const auto sharding = ShardingStatusOf(call.service);
     return Call::Replied(call.reply.Text(
         json ? WithArchiveJson(call.shard(), ClusterStatusJson(status, sharding.get()))
-             : WithArchiveText(
-                   call.shard(),
-                   WithSparedDataAdvice(call.service, ClusterStatusText(status, sharding.get())))));
+             : WithArchiveText(call.shard(), ClusterStatusText(status, sharding.get()))));
   }
   if (ConcernsShards(call, subcommand)) return AdministerShards(call, subcommand);
   ASSIGN_OR_RETURN(cluster::AdminRequest request, AdminRequestOf(call, subcommand));

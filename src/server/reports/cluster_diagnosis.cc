@@ -44,6 +44,7 @@ class ClusterDiagnoser {
     if (is_member) {
       if (sharding_ != nullptr)
         problems_.insert(problems_.end(), sharding_->advice.begin(), sharding_->advice.end());
+      problems_.insert(problems_.end(), status_.advice.begin(), status_.advice.end());
       AdviseOnRemovals();
       AdviseOnTime();
       AdviseOnVersions();

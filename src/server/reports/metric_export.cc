@@ -381,10 +381,6 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     messages.push_back("a flush or compaction failed and will be retried: " +
                        stats.background_error);
   }
-  // The diagnosis of a cluster includes the report once it is a problem.
-  if (const auto spared = ReportSparedData(service);
-      spared && !(spared->is_problem && service.cluster != nullptr))
-    messages.push_back(spared->text);
   if (const auto warning = NoPasswordWarning(service)) messages.push_back(*warning);
   if (shard.is_following != 0) messages.emplace_back(kUnfinishedMigration);
   if (service.memory.left() == 0)
@@ -401,6 +397,7 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
         DiagnoseCluster(ClusterStatusOf(service), ShardingStatusOf(service).get());
     for (std::string& problem : diagnosis.problems) messages.push_back(std::move(problem));
   } else {
+    if (const auto spared = ReportSparedData(service)) messages.push_back(spared->text);
     // A value that only CONFIG SET has given is no problem. StatusJson lists it elsewhere.
     const OptionMap flags = shard.stored_options.flags();
     OptionMap stored = StoredOptionsOfNode(service);

@@ -108,8 +108,8 @@ NodeStats StatsOfNode(Service& service) {
 
 cluster::ClusterStatus ClusterStatusOf(const Service& service) {
   cluster::ClusterStatus status = *service.cluster->status();
-  if (const auto spared = ReportSparedData(service); spared && spared->is_problem)
-    status.problems.push_back(spared->text);
+  if (const auto spared = ReportSparedData(service))
+    (spared->is_problem ? status.problems : status.advice).push_back(spared->text);
   AddStoppedArchives(service.shard(), status);
   const std::shared_ptr<const ShardView> view = service.shard_view();
   if (view == nullptr) return status;

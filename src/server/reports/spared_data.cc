@@ -53,10 +53,4 @@ std::optional<SparedDataReport> ReportSparedData(const Service& service) {
                           /*is_problem=*/true};
 }
 
-std::string WithSparedDataAdvice(const Service& service, std::string text) {
-  const std::optional<SparedDataReport> report = ReportSparedData(service);
-  if (report && !report->is_problem) text += "- " + report->text + "\n";
-  return text;
-}
-
 }  // namespace beachdb::service

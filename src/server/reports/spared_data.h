@@ -21,7 +21,4 @@ struct SparedDataReport {
 // for the file system.
 std::optional<SparedDataReport> ReportSparedData(const Service& service);
 
-// Returns the text of a cluster's status with the advice. ClusterStatusOf includes the problem.
-std::string WithSparedDataAdvice(const Service& service, std::string text);
-
 }  // namespace beachdb::service

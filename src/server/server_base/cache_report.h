@@ -37,8 +37,8 @@ struct CacheReport {
   std::vector<Size> sizes = {};   // the evictable bytes of the shards that the sender leads
   std::vector<Warmth> keys = {};  // the keys that were used since the previous report
   std::uint64_t evicted = 0;      // the number of keys that the sender has evicted since its start
-  std::vector<Size> spared =
-      {};  // This extension has those shards' spared bytes, unless they are 0.
+  // This extension has the spared bytes of the shards in `sizes`, unless they are 0.
+  std::vector<Size> spared = {};
 
   static void Fields(auto& self, auto& visit) {
     visit(self.requested, self.sizes, self.keys, self.evicted);

@@ -150,6 +150,7 @@ struct ClusterStatus {
   bool job_queues_wait = false;  // The option job-queues is set, but `version` is too low for it.
   bool is_asleep = false;  // The replica sleeps, and has the status with which it fell asleep.
   std::vector<ReportedOption> stored_options = {};  // Only the root has them.
+  std::vector<std::string> advice = {};  // Unlike `problems`, it leaves the cluster healthy.
 };
 
 struct AdminRequest {

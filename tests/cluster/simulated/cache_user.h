@@ -112,6 +112,7 @@ inline void ExpectSparedHashesToBeReported(SimCluster& sim, int i, const std::st
                           testing::AllOf(HasSubstr(verdict + ": cluster"),
                                          HasSubstr("name it in maxmemory-databases")));
   });
+  EXPECT_THAT(sim.Ask(i, "BEACH.CLUSTER STATUS JSON"), HasSubstr("name it in maxmemory-databases"));
   EXPECT_THAT(sim.Ask(i, "INFO"), HasSubstr("spared_bytes:30000\r")) << i;
   EXPECT_EQ(sim.Ask(i, "DBSIZE"), "100");
 }
