@@ -33,10 +33,14 @@ bool AddFlagsOfVoters(const cluster::ClusterStatus& status, bool is_sharded,
     }
     if (!node.member.voter && !is_sharded) continue;
     if (!node.report && node.silent_ms < kFirstReportMsMax) return false;
-    situation.has_silent_voter |= !node.live || !node.report;
+    const bool has_flags =
+        node.report && node.report->protocol_version >= cluster::kStoredFlagsVersion;
+    // The cluster version can rise before the first report of the last upgraded node arrives.
+    if (node.live && node.report && !has_flags && status.version >= cluster::kStoredFlagsVersion)
+      return false;
+    situation.has_silent_voter |= !node.live || !has_flags;
     // Release 0.5.0 reports some of its values in force, and earlier releases report none.
-    if (node.report && (node.report->protocol_version >= cluster::kStoredFlagsVersion ||
-                        !node.report->options.empty()))
+    if (has_flags || (node.report && !node.report->options.empty()))
       situation.voters.push_back(service::OptionMapOf(node.report->options));
   }
   return is_member && status.applied_index != 0;

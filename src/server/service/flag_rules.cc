@@ -103,14 +103,29 @@ OptionMap CompletedOptions(const FlagSituation& situation) {
   return options;
 }
 
-bool AllVotersHaveFlag(const FlagSituation& situation, std::string_view name) {
-  const auto agrees = [&](const OptionMap& voter) {
-    return std::ranges::all_of(kStoredOptionNames, [&](std::string_view other) {
-      const bool matters = other == name || (AffectsEviction(name) && AffectsEviction(other));
-      return !matters || IsSameFlag(other, ValueIn(voter, other), ValueIn(situation.flags, other));
-    });
-  };
-  return !situation.has_silent_voter && std::ranges::all_of(situation.voters, agrees);
+bool VotersAgreeOn(const FlagSituation& situation, std::string_view name) {
+  return std::ranges::all_of(situation.voters, [&](const OptionMap& voter) {
+    return IsSameFlag(name, ValueIn(voter, name), ValueIn(situation.flags, name));
+  });
+}
+
+// Returns whether a change of this option may be waiting on one of the voters.
+bool IsDisputed(const FlagSituation& situation, const OptionMap& current, std::string_view name) {
+  return !VotersAgreeOn(situation, name) &&
+         std::ranges::any_of(situation.voters, [&](const OptionMap& voter) {
+           return voter.contains(name) &&
+                  !IsSameFlag(name, ValueIn(voter, name), ValueIn(current, name));
+         });
+}
+
+// A new limit must not apply before the list of databases that was given with it.
+bool MayDeleteMore(const FlagSituation& situation, const OptionMap& current,
+                   std::string_view name) {
+  return !situation.has_silent_voter && VotersAgreeOn(situation, name) &&
+         std::ranges::none_of(kStoredOptionNames, [&](std::string_view other) {
+           return AffectsEviction(name) && AffectsEviction(other) &&
+                  IsDisputed(situation, current, other);
+         });
 }
 
 // Returns the value that an option gets when its flag `old` is removed, or nullopt if it stays.
@@ -163,7 +178,7 @@ FlagPlan PlanFlags(const FlagSituation& situation) {
     if (current && !IsSameFlag(name, old, flag))
       wanted = flag ? flag : ValueAfterRemoval(name, *old, *current);
     const bool waits = !current || (wanted && !IsAsSafe(name, *wanted, *current) &&
-                                    !AllVotersHaveFlag(situation, name));
+                                    !MayDeleteMore(situation, completed, name));
     if (waits) plan.waiting.emplace_back(name);
     if (const auto& kept = waits ? old : flag) plan.remembered.emplace(name, *kept);
     // A changed flag is stored even if it seems to change nothing, because `stored` may be stale.

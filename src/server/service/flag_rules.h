@@ -5,7 +5,7 @@
 //     unchanged one does nothing. A node that remembers nothing takes all its flags as unchanged.
 //  2. A removed flag can only turn off eviction or notifications, and only if its value is stored.
 //  3. A change that may delete more waits until all voters have the flag. If it affects eviction,
-//     they must agree on all options that do.
+//     it also waits while only some of them ask to change another option that does.
 //  4. An option without a record gets the safest value among the flags of the voters.
 //
 // These functions have no side effects. daemon/flag_keeper.h carries out their decisions.

@@ -108,6 +108,18 @@ TEST(FlagRulesTest, ChangedFlagsApplyOnceAllVotersHaveThem) {
   });
 }
 
+TEST(FlagRulesTest, ALowerLimitWaitsOnlyForOptionsThatSomeVotersAskToChange) {
+  const OptionMap old = {{"maxmemory", "20"}}, flags = {{"maxmemory", "10"}};
+  const OptionMap other = {{"maxmemory", "10"}, {"maxmemory-databases", "1"}};
+  const auto limit_with = [&](const std::string& stored_databases) {
+    OptionMap stored = WithDefaults(old);
+    stored["maxmemory-databases"] = stored_databases;
+    return StoredAfter({stored, flags, old, {flags, other}}).at("maxmemory");
+  };
+  EXPECT_EQ(limit_with("1"), "10");
+  EXPECT_EQ(limit_with(""), "20");
+}
+
 TEST(FlagRulesTest, TheRecordsThatAStandaloneServerHasIgnoredExposeNoMoreAfterItsUpgrade) {
   ForEachPair([](const OptionMap& ignored, const OptionMap& flags) {
     // Release 0.5.0 has evicted every kind of key from the databases that it covered.

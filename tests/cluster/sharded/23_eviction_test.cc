@@ -67,6 +67,50 @@ SHARDED_TEST(ShardedEvictionTest, FlagsNeedAllNodesOnlyIfTheyDeleteMore) {
   ExpectFlagsToNeedAllVotersOnlyIfTheyDeleteMore(*this, kOutsider);
 }
 
+SHARDED_TEST(ShardedEvictionTest, LeadersWithoutTheFlagsKeepTheDatabasesAndTheFeatures) {
+  const service::OptionMap kept = {{"maxmemory-databases", "1"},
+                                   {"notify-keyspace-events", "eE"},
+                                   {"stream-idmp-duration", "500"}};
+  const service::OptionMap limit = {{"maxmemory", "1"}, {"maxmemory-policy", "allkeys-lru"}};
+  service::OptionMap flags = kept;
+  flags.insert(limit.begin(), limit.end());
+  for (int i = 0; i <= kOutsider; ++i) SetFlags(*this, AddNode(), flags);
+  FormFixed();
+  // Only the node without replicas keeps its flags.
+  for (int i = 0; i < kOutsider; ++i) {
+    SetFlags(*this, i, limit);
+    Restart(i);
+    AwaitSettled();
+  }
+  Split(5);
+  AwaitSettled();
+  for (const auto& [name, value] : kept) ExpectOption(*this, name, value);
+
+  RespClient subscriber = Connect(1);
+  subscriber.Ask("SUBSCRIBE __keyevent@1__:evicted");
+  for (const ShardNumber shard : Leaves()) {
+    EXPECT_THAT(Ask(0, fmt::format("SET {} text\nXADD {} IDMP p 1 * f v\nXINFO STREAM {}",
+                                   KeyIn(shard, "k"), KeyIn(shard, "s"), KeyIn(shard, "s"))),
+                HasSubstr(R"("idmp-duration" 500)"));
+  }
+  ASSERT_EQ(Ask(0, "SELECT 1\nSET cached text"), "OK, OK");
+  EXPECT_THAT(subscriber.Read(), HasSubstr(R"("cached")"));
+  Pass(2500);
+  EXPECT_EQ(Ask(0, "DBSIZE"), std::to_string(2 * Leaves().size()));
+}
+
+SHARDED_TEST(ShardedEvictionTest, PausedLeadersEvictNothingUntilThePauseEnds) {
+  FormFixed();
+  CacheUser user(*this, "allkeys-lru");
+  for (int i = 0; i < kOutsider; ++i) ASSERT_EQ(Ask(i, "CLIENT PAUSE 600000 WRITE"), "OK");
+  user.WriteColdKeys(kOutsider, 2 * CacheUser::kCapacity);
+  Pass(10'000);  // The shards may fall asleep meanwhile.
+  EXPECT_GT(user.CachedKeys(kOutsider), 2 * CacheUser::kCapacity);
+  for (int i = 0; i < kOutsider; ++i) ASSERT_EQ(Ask(i, "CLIENT UNPAUSE"), "OK");
+  Pass(10'000);
+  EXPECT_LE(user.CachedKeys(kOutsider), CacheUser::kCapacity);
+}
+
 SHARDED_TEST(ShardedEvictionTest, AFullCacheSurvivesTheStartOfSharding) {
   Form(3);
   CacheUser user(*this, "allkeys-lfu");

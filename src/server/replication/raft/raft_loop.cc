@@ -34,7 +34,7 @@ std::uint64_t ConfigDigestOf(const service::Service& service, std::uint32_t clus
 std::vector<ReportedOption> ReportedFlagsOf(const service::Shard& shard) {
   std::vector<ReportedOption> flags;
   for (const auto& [name, value] : shard.stored_options.flags()) flags.push_back({name, value});
-  // The archive's claims travel as names without values, so that release 0.5.0 sees no difference.
+  // The archive's claims travel as names without values. No stored option has such a name.
   if (shard.number == kRootShard && shard.archive != nullptr) {
     for (std::string& claim : shard.archive->claims()) flags.push_back({std::move(claim), ""});
   }
