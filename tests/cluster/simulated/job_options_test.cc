@@ -49,6 +49,15 @@ CLUSTER_TEST(JobOptionsTest, ALeaderWithoutTheFlagsKeepsTheirFeatures) {
   EXPECT_THAT(node(1).logged, HasSubstr("job-queues is 'key:q' (the flag is not set)"));
 }
 
+CLUSTER_TEST(JobOptionsTest, BeforeVersion4ANodeReadsTheOptionsOfStreamsWithoutItsLeader) {
+  settings.stream_idmp_maxsize = 7;
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kReceiptsVersion;
+  Form(3);
+  for (const int i : {0, 1}) Crash(i);
+  EXPECT_EQ(Ask(2, "CONFIG GET STREAM-IDMP-MAXSIZE"), R"(["stream-idmp-maxsize" "7"])");
+  for (const int i : {0, 1}) Start(i);
+}
+
 CLUSTER_TEST(JobOptionsTest, ASnapshotBringsTheStoredValues) {
   Form(3);
   const int behind = LeaveAFollowerBehind(*this);

@@ -1,5 +1,6 @@
 #include "service/session/session.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -28,6 +29,18 @@ Error NoSuchCommand(Arguments args) {
     shown += "'" + EscapeBytes(args[i]) + "' ";
   return InvalidArgument(fmt::format("unknown command '{}', with args beginning with: {}",
                                      EscapeBytes(args[0]), shown));
+}
+
+// Returns whether the request is a CONFIG that must run in a turn, because of the stored options.
+bool NeedsTurnForOptions(const Service& service, const CommandSpec& spec, Arguments args) {
+  if (service.cluster == nullptr) return SetsStoredOption(spec, args);
+  if (!ConcernsStoredOptions(spec, args)) return false;
+  // A leader of release 0.5.0 would refuse to read the stream-idmp options for another node.
+  return SetsStoredOption(spec, args) ||
+         service.cluster->status()->version >= cluster::kStoredFlagsVersion ||
+         std::ranges::none_of(args, [](std::string_view word) {
+           return protocol::Lower(word).starts_with("stream");
+         });
 }
 
 // Returns the number of bytes that a subscription counts against the memory budget.
@@ -268,9 +281,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   Route route = answered_here ? Route::kRead : spec->route;
   if (!answered_here && spec->timeout == Timeout::kBlockOption && spec->WaitMs(args))
     route = Route::kWrite;
-  if (route == Route::kSession && (service_.cluster != nullptr ? ConcernsStoredOptions(*spec, args)
-                                                               : SetsStoredOption(*spec, args)))
-    route = Route::kWrite;
+  if (route == Route::kSession && NeedsTurnForOptions(service_, *spec, args)) route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
   if (route == Route::kMaintenance && AsksForClusterStatus(*spec, args)) route = Route::kSession;
   if (route == Route::kScan && DropsReceipt(*spec, args)) route = Route::kWrite;
