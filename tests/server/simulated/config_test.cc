@@ -13,6 +13,7 @@
 #include <gtest/gtest.h>
 
 #include "daemon/access/load_access.h"
+#include "service/flag_rules.h"
 #include "tests/server/simulated/config_fixture.h"
 
 namespace beachdb::server_test::config_test {
@@ -175,6 +176,34 @@ TEST_F(ConfigTest, AWarningAppearsExactlyWhenSomethingHasNoEffect) {
   {
     const Variable variable("BEACHD_memory", "1gb");
     EXPECT_THAT(warnings({}), HasSubstr("write it as BEACHD_MEMORY"));
+  }
+}
+
+TEST_F(ConfigTest, ATinyMaxmemoryNeedsAUnit) {
+  const auto limit = [](Words words) {
+    words.emplace_back("--maxmemory-policy=allkeys-lru");
+    return Loaded(words, "maxmemory");
+  };
+  const auto is_refused = HasSubstr("add a unit, as in 512mb, or confirm the bytes as 512b");
+  EXPECT_THAT(limit({"--maxmemory", "512"}), is_refused);
+  EXPECT_THAT(limit({Write("redis.conf", "maxmemory 512")}), is_refused);
+  EXPECT_THAT(limit({"--config", Write("a.toml", "maxmemory = 512")}), is_refused);
+  EXPECT_EQ(limit({"--maxmemory=0"}), "=0");
+  EXPECT_EQ(limit({"--maxmemory=32769"}), "=32769");
+  const Variable variable("BEACHD_MAXMEMORY", "512");
+  EXPECT_THAT(limit({}), is_refused);
+  EXPECT_EQ(limit({"--maxmemory=512b"}), "=512");
+  EXPECT_EQ(Loaded({}, "maxmemory"), "=512") << "noeviction deletes nothing";
+}
+
+// Only such a flag can replace a value that CONFIG SET has stored.
+TEST_F(ConfigTest, AStoredOptionThatIsSetToItsDefaultCountsAsAFlag) {
+  EXPECT_THAT(service::FlagsOf(*Load({})), testing::IsEmpty());
+  for (const std::string_view name : service::kStoredOptionNames) {
+    const std::string flag = "--" + std::string(name);
+    const std::string value = service::FindSetting(name).value()->Get({});
+    EXPECT_EQ(service::FlagsOf(Load({flag, value}).value()),
+              (service::OptionMap{{std::string(name), value}}));
   }
 }
 

@@ -120,14 +120,6 @@ TEST_F(RedisConfTest, IgnoringMoreThanTuningCausesAWarning) {
     EXPECT_THAT(Load({flag})->warnings, testing::Contains(HasSubstr("is ignored"))) << flag;
 }
 
-TEST_F(RedisConfTest, ALimitWithoutItsUnitCausesAWarning) {
-  const auto warnings = [](const char* limit) {
-    return Load({"--maxmemory", limit, "--maxmemory-policy", "allkeys-lru"}).value().warnings;
-  };
-  EXPECT_THAT(warnings("20"), testing::Contains(HasSubstr("only 20 bytes")));
-  EXPECT_THAT(warnings("1m"), Not(testing::Contains(HasSubstr("maxmemory"))));
-}
-
 TEST_F(RedisConfTest, FlagsTakeTheirValuesAsInRedis) {
   const auto password = [](const Words& words) -> std::string {
     const Result<service::Settings> settings = Load(words);

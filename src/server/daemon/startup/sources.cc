@@ -27,14 +27,11 @@ using service::Settings;
 
 constexpr std::string_view kVariablePrefix = "BEACHD_", kImagePrefix = "BEACHD_DEFAULT_";
 
-Status SetFromToml(Settings& settings, std::string_view name, const toml::node& node) {
-  if (node.is_table())
-    return InvalidArgument("options must be at the top level of the file, not in a section");
-  ASSIGN_OR_RETURN(const Setting* setting, service::FindSetting(name));
-  if (node.is_integer()) return setting->Set(settings, std::to_string(node.as_integer()->get()));
-  if (node.is_boolean()) return setting->Set(settings, node.as_boolean()->get() ? "true" : "false");
+Result<std::string> TextOfTomlValue(const toml::node& node) {
+  if (node.is_integer()) return std::to_string(node.as_integer()->get());
+  if (node.is_boolean()) return std::string(node.as_boolean()->get() ? "true" : "false");
   ASSIGN_OR_RETURN(const std::vector<std::string> strings, StringsOf(node));
-  return setting->Set(settings, fmt::format("{}", fmt::join(strings, ",")));
+  return fmt::format("{}", fmt::join(strings, ","));
 }
 
 std::string VariableOf(std::string_view prefix, std::string_view option) {
@@ -73,6 +70,7 @@ class SourceReader {
     for (const Directive& line : lines) RETURN_IF_ERROR(Apply(line).WithContext(line.origin));
     RETURN_IF_ERROR(ApplyVariables());
     for (const Directive& flag : flags) RETURN_IF_ERROR(Apply(flag).WithContext(flag.origin));
+    RETURN_IF_ERROR(CheckUnitOfMaxmemory());
     if (settings_.dir.empty()) return InvalidArgument("the option dir must not be empty");
     RETURN_IF_ERROR(PlaceDatabase(settings_, dir_source_, image_dir_));
     return CheckForUnusedData(settings_, dir_source_, directive_dir_, image_dir_);
@@ -103,12 +101,38 @@ class SourceReader {
     return OkStatus();
   }
 
+  Status Set(const Setting& setting, const std::string& value) {
+    if (setting.number == &Settings::maxmemory) maxmemory_text_ = value;
+    return setting.Set(settings_, value);
+  }
+
+  // Such a small number is more likely one of megabytes, and would empty the cache at once.
+  Status CheckUnitOfMaxmemory() const {
+    constexpr std::uint64_t kSuspiciousBytesMax = 32768;
+    const std::uint64_t bytes = settings_.maxmemory;
+    if (settings_.maxmemory_policy == 0 || bytes == 0 || bytes > kSuspiciousBytesMax ||
+        maxmemory_text_.find_first_not_of("0123456789") != std::string::npos)
+      return OkStatus();
+    return InvalidArgument(fmt::format(
+        "maxmemory is only {0} bytes, so nearly all cached keys would be evicted: add a "
+        "unit, as in {0}mb, or confirm the bytes as {0}b",
+        bytes));
+  }
+
+  Status SetFromToml(std::string_view name, const toml::node& node) {
+    if (node.is_table())
+      return InvalidArgument("options must be at the top level of the file, not in a section");
+    ASSIGN_OR_RETURN(const Setting* setting, service::FindSetting(name));
+    ASSIGN_OR_RETURN(const std::string value, TextOfTomlValue(node));
+    return Set(*setting, value);
+  }
+
   Status ApplyTomlFile() {
     const std::string& path = invocation_.toml_file;
     if (path.empty()) return OkStatus();
     ASSIGN_OR_RETURN(const toml::table table, ReadToml(path));
     for (const auto& [name, node] : table) {
-      RETURN_IF_ERROR(SetFromToml(settings_, name.str(), node).WithContext(LocationOf(path, node)));
+      RETURN_IF_ERROR(SetFromToml(name.str(), node).WithContext(LocationOf(path, node)));
       if (service::FindSetting(name.str()).value()->text == &Settings::dir)
         dir_source_ = DirSource::kTomlFile;
     }
@@ -120,7 +144,7 @@ class SourceReader {
       const std::string variable = VariableOf(kVariablePrefix, setting.name);
       const std::string value = ValueOfVariable(variable);
       if (value.empty()) continue;
-      RETURN_IF_ERROR(setting.Set(settings_, value).WithContext(variable + ": "));
+      RETURN_IF_ERROR(Set(setting, value).WithContext(variable + ": "));
       if (setting.text == &Settings::dir) dir_source_ = DirSource::kOption;
     }
     return OkStatus();
@@ -139,6 +163,7 @@ class SourceReader {
         for (std::string& path : given.values) path = conf_.Resolve(path);
       }
       RETURN_IF_ERROR(service::ApplyDirective(settings_, *spec, given.values));
+      if (spec->name == "maxmemory") maxmemory_text_ = given.values.front();
       if (given.name != "user") return OkStatus();
       // The users are built later, when the line is no longer known.
       const auto user = service::ParseAclUser(given.values, service::FirstChannels::kNone);
@@ -154,7 +179,7 @@ class SourceReader {
                              ": expected one value: put a value with spaces in quotes");
     if (option->text == nullptr)
       RETURN_IF_ERROR(service::CheckForHiddenFlags(given.values).WithContext(given.name + ": "));
-    return option->Set(settings_, given.values.front());
+    return Set(*option, given.values.front());
   }
 
   const Invocation& invocation_;
@@ -162,6 +187,7 @@ class SourceReader {
   ConfReader conf_;
   const std::string image_dir_ = ValueOfVariable(VariableOf(kImagePrefix, "dir"));
   std::string directive_dir_;
+  std::string maxmemory_text_;  // as its last source has spelled it
   DirSource dir_source_ = DirSource::kDefault;
 };
 

@@ -90,6 +90,7 @@ Status SetDirectiveAmount(Settings& settings, const DirectiveSpec& spec, const S
   if (amount < option.min)
     return InvalidArgument(fmt::format("expected at least {}", option.min / unit));
   settings.*option.number = amount;
+  settings.given.insert(option.name);
   if (is_capped) {
     settings.warnings.push_back(fmt::format("{} is lowered to {}, which is the maximum of {}",
                                             spec.name, option.Get(settings), option.name));
