@@ -84,6 +84,8 @@ SIM_TEST(BlockingTest, AClientThatClosesBehindManyRequestsTakesNothing) {
 }
 
 SIM_TEST(BlockingTest, AWaiterKeepsItsPlaceIfTheTurnThatServedItIsRefused) {
+  server.reset();  // A new process has no reserve until after its first flush.
+  Start();
   Ask("RPUSH other 1\nBEACH.FLUSH");
   RespClient first = BlockedIn(*this, "BLMOVE q done LEFT LEFT 0"),
              second = BlockedIn(*this, "BLPOP q 0");
@@ -97,6 +99,8 @@ SIM_TEST(BlockingTest, AWaiterKeepsItsPlaceIfTheTurnThatServedItIsRefused) {
 }
 
 SIM_TEST(BlockingTest, AClientThatBlockedBehindARefusedPopIsServed) {
+  server.reset();  // A new process has no reserve until after its first flush.
+  Start();
   Ask("RPUSH q x\nBEACH.FLUSH");
   log.HoldTurns();
   const RespClient earlier = BlockedIn(*this, "DEL nothing");

@@ -30,6 +30,11 @@ void Configure(SimServer& sim, const std::string& options) {
   ASSERT_EQ(sim.Ask("CONFIG SET " + options), "OK");
 }
 
+// Makes every evictable key a victim while the turns are held, for which CONFIG SET would wait.
+void LowerLimitAtOnce(SimServer& sim) {
+  sim.shard().stored_options.Merge(service::StoredOptions::Source::kRecord, {{"maxmemory", "1"}});
+}
+
 void Limit(SimServer& sim, const char* policy, std::uint64_t bytes = kLimit) {
   Configure(sim, fmt::format("maxmemory {} maxmemory-policy {}", bytes, policy));
 }
@@ -682,11 +687,10 @@ SIM_TEST(EvictionTest, AVictimThatLeavesThePolicyBeforeItsDeletionStays) {
         log.HoldTurns();
         if (shares_turn || !is_write) blocker.Send("DEL other");
         Pass(5);
-        if (is_write) rescuer.Send(rescue);
+        rescuer.Send(rescue);
         Pass(5);
-        Configure(*this, "maxmemory 1");
+        LowerLimitAtOnce(*this);
         Pass(5);
-        if (!is_write) rescuer.Ask(rescue);
         log.Release();
         Pass(kRoundMs);
         EXPECT_EQ(Ask("EXISTS k"), rescue == "DEL other" ? "0" : "1")
@@ -708,7 +712,7 @@ SIM_TEST(EvictionTest, AVictimThatBecomesSparedBeforeItsDeletionStays) {
     log.HoldTurns();
     rescuer.Send(rescue);
     Pass(5);
-    Configure(*this, "maxmemory 1");
+    LowerLimitAtOnce(*this);
     Pass(5);
     log.Release();
     Pass(kRoundMs);
@@ -730,7 +734,7 @@ SIM_TEST(EvictionTest, AVictimThatIsGoneBeforeItsDeletionDoesNotCountAsEvicted) 
         Pass(5);
         remover.Send(removal);
         Pass(5);
-        Configure(*this, "maxmemory 1");
+        LowerLimitAtOnce(*this);
         Pass(200);
         log.Release();
         Pass(kRoundMs);
@@ -793,7 +797,7 @@ SIM_TEST(EvictionTest, ItPausesWithTheWritesOfClients) {
   log.HoldTurns();
   blocker.Send("DEL other");
   Pass(5);
-  Configure(*this, "maxmemory 1");
+  LowerLimitAtOnce(*this);
   Pass(5);
   EXPECT_EQ(Ask("CLIENT PAUSE 600000 WRITE"), "OK");
   log.Release();

@@ -123,7 +123,9 @@ SIM_TEST(InspectorViewsTest, TheTreeIsSentOnlyWhenItHasChangedAndEventsOnlyOnce)
   const std::string table = FlushRecords(db(), 2);
   Ask("MSET b 1 a 2");
   const std::string tree = get("tree?version=" + empty);
-  EXPECT_THAT(tree, HasSubstr(R"(,2,0,"key10000","key10001","table"]])"));
+  // The first table also has the nine stored options.
+  EXPECT_THAT(tree, HasSubstr(R"(,11,0,"key10000",")"));
+  EXPECT_THAT(tree, HasSubstr(R"(stream-idmp-maxsize","table"]])"));
   EXPECT_THAT(tree, HasSubstr(R"("smallest_key":"a","largest_key":"b")"));
   EXPECT_THAT(get("tree?version=" + JsonField(tree, "version")), HasSubstr(R"("tables":null)"));
 

@@ -56,11 +56,12 @@ SIM_TEST(JsonTest, ADocumentInPiecesIsCopiedRenamedAndMeasured) {
 
 SIM_TEST(JsonTest, DocumentsNeedClusterVersion3) {
   log.has_version_3 = false;
+  const std::uint64_t written = db().GetStats().user_bytes_written;
   for (const char* line : {"JSON.SET d $ 1", "JSON.MERGE d $ 1", "JSON.MSET d $ 1"})
     EXPECT_THAT(Ask(line), HasSubstr("need cluster version 3")) << line;
   EXPECT_THAT(Connect().AskWords({"JSON.SET", "d", "$", LargeDocument(100)}),
               HasSubstr("need cluster version 3"));
-  EXPECT_EQ(db().GetStats().user_bytes_written, 0u);
+  EXPECT_EQ(db().GetStats().user_bytes_written, written);
 }
 
 SIM_TEST(JsonTest, NoEditExceedsTheDepth) {

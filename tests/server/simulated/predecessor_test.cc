@@ -377,8 +377,13 @@ TEST(PredecessorTest, AfterAnyPowerCutTheServerHasAllDataAndItsMarker) {
 
 TEST(PredecessorTest, ThePowerCutsFindAMissingSync) {
   for (const char* skipped :
-       {"member_file_sync", "member_directory_sync", "archive_restore_link_sync"})
-    EXPECT_NE(FaultAfterPowerCuts(1, skipped), "") << skipped;
+       {"member_file_sync", "member_directory_sync", "archive_restore_link_sync"}) {
+    // A cut keeps a random subset of the unsynced names, so one seed may miss the harmful ones.
+    bool is_found = false;
+    for (std::uint64_t seed = 1; seed <= 20 && !is_found; ++seed)
+      is_found = !FaultAfterPowerCuts(1000 * seed, skipped).empty();
+    EXPECT_TRUE(is_found) << skipped;
+  }
 }
 
 }  // namespace

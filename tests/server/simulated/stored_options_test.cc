@@ -150,8 +150,11 @@ SIM_TEST(StoredOptionsTest, AFlagThatTheDiskRefusesIsInForceAndIsStoredLater) {
 }
 
 SIM_TEST(StoredOptionsTest, AFullDiskStoresTheOptionsAndRemembersTheFlags) {
-  Ask("SET large " + std::string(30'000, 'x') + "\nBEACH.FLUSH");
+  const std::string value(30'000, 'x');
+  ASSERT_EQ(Ask("SET first 1\nBEACH.FLUSH\nSET large " + value), "OK, OK, OK");  // makes a reserve
   fs.LimitSpace(0);
+  int keys = 0;
+  while (Ask("SET k" + std::to_string(++keys) + " " + value) == "OK") ASSERT_LT(keys, 1000);
   ASSERT_TRUE(server->ReloadFlags(SettingsWith({{"job-queues", "rq"}})).ok());
   EXPECT_EQ(InForce(*this, "job-queues"), "rq");
   EXPECT_EQ(server::ReadFlagFile(fs, "/db").value()->flags, (OptionMap{{"job-queues", "rq"}}));

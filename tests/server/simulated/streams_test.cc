@@ -87,6 +87,8 @@ SIM_TEST(StreamsTest, AcknowledgementsAndRemovalsDoNotRunBlockedReaders) {
 }
 
 SIM_TEST(StreamsTest, TheRetryOfARefusedAppendRunsBlockedReaders) {
+  server.reset();  // A new process has no reserve until after its first flush.
+  Start();
   Ask("XADD x 1 f v\nBEACH.FLUSH");
   RespClient reader = Connect(), later = Connect();
   reader.Send("XREAD BLOCK 0 STREAMS x 1");

@@ -9,6 +9,10 @@
 namespace beachdb::server_test {
 namespace {
 
+int CountRecordsBesideOptions(const Db& db) {
+  return CountRecords(db, "\xff\xff") - CountRecords(db, kStoredOptionPrefix);
+}
+
 SIM_TEST(SweeperTest, EveryWayToLoseAHeadGivesItsBodyBack) {
   for (const char* name : {"kept", "expired", "overwritten", "renamed", "in-range", "deleted"})
     Ask(fmt::format("SADD {}{}", name, Numbers(200)));
@@ -25,7 +29,7 @@ SIM_TEST(SweeperTest, EveryWayToLoseAHeadGivesItsBodyBack) {
   EXPECT_EQ(watcher.Ask("MULTI\nGET overwritten\nEXEC"), R"(OK, QUEUED, ["1"])");
 
   Ask("FLUSHALL");
-  EXPECT_EQ(CountRecords(db(), "\xff\xff"), 1) << "only the counter of IDs stays";
+  EXPECT_EQ(CountRecordsBesideOptions(db()), 1) << "only the counter of IDs stays";
 }
 
 SIM_TEST(SweeperTest, ASweepChecksAgainAndCoversMoreBodiesThanOneRound) {
@@ -154,7 +158,7 @@ SIM_TEST(KeyEventsTest, OnlyKeysThatReachTheirExpiryAreAnnouncedAndEachOnce) {
 
   Ask("SET later 1 PX 99999\nCONFIG SET notify-keyspace-events \"\"");
   Pass(200);
-  EXPECT_EQ(CountRecords(db(), "\xff\xff"), 0) << "the index goes when the events are off";
+  EXPECT_EQ(CountRecordsBesideOptions(db()), 0) << "the index goes when the events are off";
 }
 
 SIM_TEST(KeyEventsTest, AnExpiryIsAnnouncedBeforeTheKeyIsWrittenAgainAndAfterARestart) {

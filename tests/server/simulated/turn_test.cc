@@ -101,8 +101,9 @@ SIM_TEST(TurnTest, NobodySeesOrWaitsForAWriteButWhoSentIt) {
 
 SIM_TEST(TurnTest, WhoAsksForLessGetsNoSyncUntilSomebodyWantsOne) {
   RespClient hasty = Connect();
+  const std::uint64_t syncs = db().GetStats().wal_syncs;
   EXPECT_EQ(hasty.Ask("BEACH.DURABILITY BUFFERED\nSET kept 1"), "OK, OK");
-  EXPECT_EQ(db().GetStats().wal_syncs, 0u);
+  EXPECT_EQ(db().GetStats().wal_syncs, syncs);
   EXPECT_EQ(hasty.Ask("WAITAOF 1 0 0"), "[1 0]");
   EXPECT_EQ(hasty.Ask("SET lost 1"), "OK");
   EXPECT_EQ(Ask("GET lost"), "\"1\"");
