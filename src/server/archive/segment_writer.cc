@@ -51,6 +51,11 @@ SegmentWriter::SegmentWriter(const WriterContext& context, SourceIdentity identi
   });
 }
 
+SegmentWriter::~SegmentWriter() {
+  if (ArchiveBinding* const binding = context_.options.binding)
+    binding->NoteHead(catalog_.log(), ArchiveBinding::Head::kUnknown);
+}
+
 Result<std::uint64_t> SegmentWriter::Step() {
   const WriterFacts facts = context_.state.facts();
   const bool was_stopping = std::exchange(is_stopping_, facts.is_stopping);
@@ -74,6 +79,7 @@ Result<std::uint64_t> SegmentWriter::Step() {
   const Status stepped = TryStep();
   if (had_backlog == backlog_.ok()) context_.state.Report(WriterTask::kBacklog, backlog_);
   Publish();
+  ReportHead(stepped);
   if (stepped.ok()) {
     context_.state.Update([&](WriterFacts& all) {
       all.requests.ready = facts.requests.made;
@@ -130,6 +136,15 @@ Status SegmentWriter::Admit() {
   // The binding must learn when the archive has the timeline again.
   if (is_refused_) is_registered_ = false;
   return admitted;
+}
+
+void SegmentWriter::ReportHead(const Status& stepped) const {
+  using enum ArchiveBinding::Head;
+  ArchiveBinding* const binding = context_.options.binding;
+  if (binding == nullptr) return;
+  if (!stepped.ok() && (head_was_foreign_ || stepped.error().code() == Code::kConflict))
+    return binding->NoteHead(catalog_.log(), kForeign);
+  binding->NoteHead(catalog_.log(), head_is_own_ ? kOwn : kUnknown);
 }
 
 Status SegmentWriter::Register() {
@@ -247,6 +262,7 @@ void SegmentWriter::Advance() {
   if (run_.count == 0 || run_.last != head.after.position) run_ = {.after = head.after.position};
   run_.last = head.last.position;
   ++run_.count;
+  if (head.is_gap()) run_ = {};  // A listing must read a gap, in case its event is lost.
   head_damage_.clear();
   poll_nanos_.reset();
   still_polls_ = 0;

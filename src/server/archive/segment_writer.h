@@ -35,6 +35,9 @@ namespace beachdb::archive {
 class SegmentWriter {
  public:
   SegmentWriter(const WriterContext& context, SourceIdentity identity);
+  ~SegmentWriter();
+  SegmentWriter(const SegmentWriter&) = delete;
+  SegmentWriter& operator=(const SegmentWriter&) = delete;
 
   // Does what is due now, and returns the monotonic time of the next step. After an error, the
   // caller should pause, and then call it again.
@@ -52,6 +55,8 @@ class SegmentWriter {
 
   // Asks the binding whether this node may write to the archive.
   Status Admit();
+  // Tells the binding whose log this is, after a step with this outcome.
+  void ReportHead(const Status& stepped) const;
   Status Register();
   // Finds out whether the head is this server's own, without writing anything.
   Status ExamineHead();

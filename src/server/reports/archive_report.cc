@@ -100,10 +100,10 @@ void AddStoppedArchives(const Shard& root, cluster::ClusterStatus& status) {
         std::ranges::count(one.report->options, kArchiveStoppedClaim,
                            &cluster::ReportedOption::name) == 0)
       continue;
-    status.problems.push_back(fmt::format(
-        "Node {} has stopped archiving, because it lacks the archive's volume or runs from a copy. "
-        "Its own status and its log give the remedy.",
-        cluster::IdText(one.member.id)));
+    status.problems.push_back(
+        fmt::format("Node {} has stopped archiving, because it lacks the archive's volume, or the "
+                    "archive is not its own. Its own status and its log give the remedy.",
+                    cluster::IdText(one.member.id)));
   }
 }
 

@@ -85,5 +85,18 @@ TEST(AdmissionTest, NothingEmptyIsServedBesideAnArchiveAndDataNeverNeedsTheStore
   }
 }
 
+ARCHIVE_TEST(AdmissionTest, AClusterThatFindsAnotherArchiveAfterItsStartIsUnhealthy) {
+  PrepareContents(*this, Contents::kOtherKeys);
+  const auto stored = bucket.Objects();
+  bucket.SetOutage(StoreOutage::kRefuses);
+  ASSERT_EQ(OutcomeOfStart(*this, service::kClusterAuto), "serves");
+  bucket.SetOutage(StoreOutage::kNone);
+  WaitUntil("the archive has stopped", [&] { return ArchiveOf(0).is_stopped; });
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"),
+              testing::AllOf(StartsWith("\"Not healthy"), HasSubstr("stopped archiving"),
+                             HasSubstr("of another database")));
+  EXPECT_TRUE(bucket.Objects() == stored);
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "archive/segment.h"
 #include "objects/forwarding_store.h"
 #include "reports/metric_export.h"
 #include "tests/cluster/archive/archive_sim.h"
@@ -154,6 +155,7 @@ BINDING_TEST(ACopiedClusterAndItsNewNodesWriteNothingUntilABaseIsRequested) {
   AwaitVoters(4);
   AwaitArchived(Leader());
   EXPECT_EQ(RestoredSteps(), last_step());
+  ExpectOneTimeline(1);
 }
 
 BINDING_TEST(ACopiedClusterMayUseAnotherPrefixButMayNotReturn) {
@@ -185,7 +187,16 @@ BINDING_TEST(NodesThatMoveOneByOneOrWereUpgradedNeedNoOperator) {
     WaitUntil("the node knows the archive", [&] { return ArchiveOf(i).position != 0; });
     AwaitHealthy();
     WriteSteps(Leader(), 3);
+    EXPECT_THAT(node(i).logged, testing::Not(HasSubstr("is a copy")));
   }
+  // The nodes are the originals now, so the archive may move too.
+  for (int i = 0; i < 3; ++i) Stop(i);
+  for (int i = 0; i < 3; ++i) {
+    node(i).settings.archive = "/mnt/moved";
+    Start(i);
+  }
+  AwaitVoters(3);
+  AwaitArchived(Leader());
   for (int i = 0; i < 3; ++i) {
     Stop(i);
     ASSERT_TRUE(machine(i).file_system().RemoveFile("/db/ARCHIVE").ok());
@@ -194,6 +205,66 @@ BINDING_TEST(NodesThatMoveOneByOneOrWereUpgradedNeedNoOperator) {
   AwaitVoters(3);
   AwaitArchived(Leader());
   ExpectOneTimeline(1);
+}
+
+BINDING_TEST(AReplacedNodeAndARollingUpgradeKeepArchiving) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kStoredFlagsVersion - 1;
+  StartCluster();
+  for (int i = 0; i < 3; ++i) {
+    Stop(i);
+    for (const char* file : {"/db/ARCHIVE", "/db/ARCHIVE_KEEP"})
+      ASSERT_TRUE(machine(i).file_system().RemoveFile(file).ok());
+    node(i).version = cluster::kProtocolVersion;
+    Start(i);
+    AwaitVoters(3);
+    TransferTo(*this, i);
+    AwaitArchived(i);
+    AwaitHealthy();
+  }
+  WaitUntil("archive-keep is stored", [&] { return !bucket.Names("keep/").empty(); });
+  const int added = AddNode();
+  Start(added);
+  AwaitVoters(4);
+  TransferTo(*this, added);
+  AwaitArchived(added);
+  AwaitHealthy();
+  ExpectOneTimeline(1);
+}
+
+// The files of a cloned disk have the same inode numbers, so only the archive's head reveals it.
+BINDING_TEST(AClusterBehindItsArchiveIsUnhealthyAndCannotShortenTheHistory) {
+  StartCluster();
+  WriteSteps(Leader(), 3);
+  for (int i = 0; i < 3; ++i) Stop(i);
+  const archive::LogSurvey log = Survey().at(0);
+  const archive::Point head = log.head->last;
+  const std::uint64_t time_ms = log.head->last_time_ms;
+  bucket.Put(archive::SegmentName(log.description.id, head.position),
+             archive::EncodeGap(log.description.id, head, {head.position + 100'000, head.history},
+                                time_ms, time_ms)
+                 .bytes);
+  original = bucket.Objects();
+  for (int i = 0; i < 3; ++i) {
+    node(i).settings.archive_keep = 3600 * kSecond;
+    Start(i);
+  }
+  AwaitVoters(3);
+  Pass(65'000);
+  EXPECT_THAT(Ask(Follower(), "BEACH.CLUSTER STATUS"),
+              testing::AllOf(StartsWith("\"Not healthy"), HasSubstr("stopped archiving")));
+  EXPECT_TRUE(bucket.Objects() == original);
+}
+
+BINDING_TEST(TheRecordIsWrittenOnceTheDiskAllowsIt) {
+  StartServer();
+  Stop(0);
+  FileSystem& fs = machine(0).file_system();
+  ASSERT_TRUE(fs.WriteFileSynced("/db/ARCHIVE", "the file of another program").ok());
+  Start(0);
+  AwaitArchived(0);
+  EXPECT_THAT(node(0).logged, HasSubstr("move it away"));
+  ASSERT_TRUE(machine(0).file_system().RemoveFile("/db/ARCHIVE").ok());
+  WaitUntil("the record exists", [&] { return *machine(0).file_system().Exists("/db/ARCHIVE"); });
 }
 
 #undef BINDING_TEST
