@@ -14,6 +14,7 @@ namespace {
 constexpr NodeFile kKeepFile{"ARCHIVE_KEEP", "beachdb-archive-keep "};
 constexpr std::string_view kKeepFlagClaim = "archive-keep-flag";
 constexpr std::string_view kKeepEntryClaim = "archive-keep-entry";
+constexpr std::string_view kKeepUnstoredClaim = "archive-keep-unstored";
 // A value that only fills a gap has this number, so that it loses against any concurrent change.
 constexpr std::uint64_t kFirstKeepNumber = 1;
 // The clocks of two nodes may differ by this much without changing the order of their changes.
@@ -27,7 +28,9 @@ StoredKeep::StoredKeep(Environment& environment, const Logger& logger, Options o
       directory_(std::move(options.directory)),
       default_nanos_(options.default_nanos),
       cluster_(std::move(options.cluster)),
-      flag_(options.flag.value_or(0)) {}
+      is_sharded_(std::move(options.is_sharded)),
+      flag_(options.flag.value_or(0)),
+      memory_{.flag = flag_} {}
 
 Status StoredKeep::Open() {
   ASSIGN_OR_RETURN(const std::optional<std::string> line,
@@ -39,8 +42,7 @@ Status StoredKeep::Open() {
     if (numbers) saved_ = Memory{(*numbers)[0], (*numbers)[1], (*numbers)[2]};
     MutexLock lock(mu_);
     // Without a memory, the flag counts as unchanged.
-    memory_ = saved_.value_or(Memory{.flag = flag_});
-    is_open_ = true;
+    if (saved_) memory_ = *saved_;
     if (!cluster_) ApplyFlag({});
   }
   Save();
@@ -106,14 +108,23 @@ StoredKeep::Peers StoredKeep::AskPeers() const {
   for (const cluster::MemberStatus& one : status->members) {
     if (one.member.id == status->self) continue;
     peers.newest_entry = std::max(peers.newest_entry, ClaimOf(one, kKeepEntryClaim).value_or(0));
-    if (!one.member.voter) continue;
+    peers.longest_unstored =
+        std::max(peers.longest_unstored, ClaimOf(one, kKeepUnstoredClaim).value_or(0));
+    if (!one.member.voter && !is_sharded_()) continue;
     const std::optional<std::uint64_t> flag = ClaimOf(one, kKeepFlagClaim);
-    peers.has_all_flags = peers.has_all_flags && flag;
+    // A member of this release makes no claim only if it has no archive.
+    if (!one.report || one.report->protocol_version < cluster::kStoredFlagsVersion)
+      peers.has_all_flags = false;
     if (!flag) continue;
     peers.shortest_flag = std::min(peers.shortest_flag, *flag);
     peers.longest_flag = std::max(peers.longest_flag, *flag);
   }
   return peers;
+}
+
+std::uint64_t StoredKeep::Unstored() const {
+  return std::max(memory_.set_ms != 0 ? memory_.nanos : 0,
+                  flag_ != memory_.flag ? Configured() : 0);
 }
 
 bool StoredKeep::AllVotersHaveFlag(const Peers& peers) const {
@@ -177,8 +188,9 @@ Status StoredKeep::Exchange(objects::ObjectStore& store, std::uint64_t timeline,
     memory_.nanos = Resolve(stored);
     if (stored.own && memory_.nanos == stored.own->nanos) memory_.set_ms = 0;
     if (memory_.nanos == 0) {
-      // During an upgrade, the nodes of the older release still keep what their own flags say.
-      if (!peers.has_all_flags) return OkStatus();
+      // A node of release 0.5.0 does not report its flag, which may be the longest.
+      awaits_flags_ = !peers.has_all_flags;
+      if (awaits_flags_) return OkStatus();
       memory_.nanos = std::max(Configured(), peers.longest_flag);
     }
     ApplyFlag(peers);
@@ -200,25 +212,26 @@ Result<std::uint64_t> StoredKeep::ReadForPruning(objects::ObjectStore& store,
   const Peers peers = AskPeers();
   MutexLock lock(mu_);
   const std::uint64_t nanos = Resolve(stored);
-  if (nanos == 0) return std::max(Configured(), peers.longest_flag);
+  if (nanos == 0 && !peers.has_all_flags) return UINT64_MAX;
   if (!stored.own || nanos != memory_.nanos) read_timeline_ = 0;
-  // Step may not have applied a longer flag yet.
-  return flag_ != memory_.flag ? std::max(nanos, Configured()) : nanos;
+  return std::max({nanos != 0 ? nanos : std::max(Configured(), peers.longest_flag), Unstored(),
+                   peers.longest_unstored});
 }
 
 KeepStatus StoredKeep::status() const {
   MutexLock lock(mu_);
-  return {.in_force = memory_.nanos != 0 ? memory_.nanos : Configured(),
+  return {.in_force = memory_.nanos != 0 ? std::max(memory_.nanos, Unstored()) : Configured(),
           .configured = Configured(),
           .is_unstored = memory_.set_ms != 0,
-          .awaits_voters = flag_ != 0 && flag_ != memory_.flag && flag_ < memory_.nanos};
+          .awaits_voters = flag_ != 0 && flag_ != memory_.flag && flag_ < memory_.nanos,
+          .awaits_flags = awaits_flags_ && memory_.nanos == 0};
 }
 
 void StoredKeep::AddClaims(std::vector<std::string>& claims) const {
   MutexLock lock(mu_);
-  if (!is_open_) return;
   claims.push_back(Claim(kKeepFlagClaim, Configured()));
   claims.push_back(Claim(kKeepEntryClaim, entry_number_));
+  if (Unstored() != 0) claims.push_back(Claim(kKeepUnstoredClaim, Unstored()));
 }
 
 }  // namespace beachdb::archive

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,6 +31,7 @@ struct KeepStatus {
   std::uint64_t configured = 0;  // the flag, or else the default
   bool is_unstored = false;      // The archive lacks the value in force.
   bool awaits_voters = false;    // The flag is shorter, and applies once all voters have it.
+  bool awaits_flags = false;  // Nothing is stored or expires until all voters have reported a flag.
 };
 
 class StoredKeep {
@@ -39,6 +41,8 @@ class StoredKeep {
     std::uint64_t default_nanos = 0;
     std::optional<std::uint64_t> flag = {};  // from the command line, the environment or a file
     ClusterReader cluster = {};
+    // Every member of a sharded cluster may lead a shard, so it counts as a voter.
+    std::function<bool()> is_sharded = [] { return false; };
   };
 
   // The references must outlive the object.
@@ -54,7 +58,8 @@ class StoredKeep {
   // `timeline` is 0 while the node must not use the archive.
   Status Step(objects::ObjectStore& store, std::uint64_t timeline) EXCLUDES(file_mu_, mu_);
   // Returns the time that a round of pruning must keep. It always reads the archive, because
-  // another node may have stored a longer time.
+  // another node may have stored a longer time. The result is UINT64_MAX while no time is stored
+  // and the flag of a voter is unknown.
   Result<std::uint64_t> ReadForPruning(objects::ObjectStore& store, std::uint64_t timeline)
       EXCLUDES(mu_);
 
@@ -81,12 +86,15 @@ class StoredKeep {
     std::uint64_t shortest_flag = UINT64_MAX;
     std::uint64_t longest_flag = 0;
     std::uint64_t newest_entry = 0;
+    std::uint64_t longest_unstored = 0;
   };
 
   static Result<Stored> Read(objects::ObjectStore& store, std::uint64_t timeline);
   Peers AskPeers() const;
   std::uint64_t NowMs() const { return environment_.clock().WallMicros() / 1000; }
   std::uint64_t Configured() const REQUIRES(mu_) { return flag_ != 0 ? flag_ : default_nanos_; }
+  // Returns the time that a change on this node asks for while the archive lacks it, or 0.
+  std::uint64_t Unstored() const REQUIRES(mu_);
   bool AllVotersHaveFlag(const Peers& peers) const REQUIRES(mu_);
   // Returns whether this node's unstored value replaces that of the archive.
   bool Overrides(const Stored& stored) const REQUIRES(mu_);
@@ -104,13 +112,14 @@ class StoredKeep {
   const std::string directory_;
   const std::uint64_t default_nanos_;
   const ClusterReader cluster_;
+  const std::function<bool()> is_sharded_;
 
   Mutex file_mu_;
   std::optional<Memory> saved_ GUARDED_BY(file_mu_);
   bool save_fails_ GUARDED_BY(file_mu_) = false;
 
   mutable Mutex mu_;  // It is never held during I/O.
-  bool is_open_ GUARDED_BY(mu_) = false;
+  bool awaits_flags_ GUARDED_BY(mu_) = false;
   std::uint64_t flag_ GUARDED_BY(mu_);
   Memory memory_ GUARDED_BY(mu_);
   std::uint64_t read_timeline_ GUARDED_BY(mu_) = 0;  // is 0 while the archive must be read again

@@ -22,18 +22,19 @@ std::string KeepText(std::uint64_t nanos) {
 
 std::optional<std::uint64_t> KeepFlagOf(const service::Settings& settings) {
   const std::uint64_t nanos = settings.archive_keep;
-  return nanos != DefaultKeepNanos() ? std::optional(nanos) : std::nullopt;
+  const bool is_given = settings.given.contains("archive-keep") || nanos != DefaultKeepNanos();
+  return is_given ? std::optional(nanos) : std::nullopt;
 }
 
 KeepOption::KeepOption(service::Shard& root, net::Network& network, archive::ClusterReader cluster)
     : service_(root.service),
-      stored_(
-          service_.environment, service_.logger,
-          {root.directory, DefaultKeepNanos(), KeepFlagOf(service_.settings), std::move(cluster)}),
+      stored_(service_.environment, service_.logger,
+              {root.directory, DefaultKeepNanos(), KeepFlagOf(service_.settings),
+               std::move(cluster), [this] { return service_.is_sharded(); }}),
       pool_(network, service_.logger, {.name = "archive-keep", .long_step_nanos = UINT64_MAX / 2}),
       task_(pool_, [this] { return Step(); }) {}
 
-Status KeepOption::Start(objects::ObjectStore& store, const archive::ArchiveBinding& binding) {
+Status KeepOption::Start(objects::ObjectStore& store, archive::ArchiveBinding& binding) {
   store_ = &store;
   binding_ = &binding;
   RETURN_IF_ERROR(stored_.Open());
@@ -56,6 +57,7 @@ void KeepOption::SetFlag(std::optional<std::uint64_t> nanos) {
 }
 
 std::uint64_t KeepOption::Step() {
+  binding_->Save();  // This is the only step that the archive runs once for each node.
   const std::uint64_t timeline = binding_->WritableTimeline();
   const Status stepped = stored_.Step(*store_, timeline);
   Publish();
@@ -63,7 +65,7 @@ std::uint64_t KeepOption::Step() {
   const bool fails =
       !stepped.ok() && stepped.error().code() != Code::kShutDown && stored_.status().is_unstored;
   if (!std::exchange(has_failed_, fails) && fails) {
-    service_.logger.Warning("archive-keep holds only for this node until the archive stores it: " +
+    service_.logger.Warning("storing archive-keep in the archive has failed, and is retried: " +
                             stepped.error().message());
   }
   const std::uint64_t now = service_.clock.MonotonicNanos();
@@ -75,6 +77,10 @@ std::uint64_t KeepOption::Step() {
 
 std::string KeepOption::Notice() const {
   const archive::KeepStatus status = stored_.status();
+  if (status.awaits_flags) {
+    return "nothing expires from the archive until all voters run this release and have reported "
+           "their archive-keep, or CONFIG SET stores it";
+  }
   if (status.in_force == status.configured) return "";
   return fmt::format("archive-keep is {} as stored, although this node's configuration gives {}{}",
                      KeepText(status.in_force), KeepText(status.configured),

@@ -27,7 +27,7 @@ class KeepOption {
 
   // Reads what the node remembers, and starts the thread that reads and stores the value. It must
   // succeed before the node serves clients or archives. The arguments must last until Stop.
-  Status Start(objects::ObjectStore& store, const archive::ArchiveBinding& binding);
+  Status Start(objects::ObjectStore& store, archive::ArchiveBinding& binding);
   // Waits for the running request, which the caller should have cancelled.
   void Stop() { task_.Stop(); }
 
@@ -45,7 +45,7 @@ class KeepOption {
   service::Service& service_;
   archive::StoredKeep stored_;
   objects::ObjectStore* store_ = nullptr;
-  const archive::ArchiveBinding* binding_ = nullptr;
+  archive::ArchiveBinding* binding_ = nullptr;
   bool has_failed_ = false;  // Only the step uses it.
 
   Mutex mu_;

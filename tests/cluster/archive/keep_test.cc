@@ -14,7 +14,10 @@ constexpr std::uint64_t kDayNanos = 86'400 * kSecond;
 
 // Gives a node the flag, or none, and restarts it.
 void RestartWith(ArchiveSim& sim, int i, std::optional<std::uint64_t> days) {
-  sim.node(i).settings.archive_keep = days.value_or(7) * kDayNanos;
+  service::Settings& settings = sim.node(i).settings;
+  settings.archive_keep = days.value_or(7) * kDayNanos;
+  settings.given.erase("archive-keep");
+  if (days) settings.given.insert("archive-keep");
   sim.Restart(i);
   if (sim.size() > 1) sim.AwaitVoters(sim.size());
 }
@@ -27,6 +30,14 @@ void ExpectKeep(ArchiveSim& sim, const std::string& value) {
     EXPECT_THAT(sim.Ask(i, "CONFIG GET archive-keep"), HasSubstr('"' + value + '"')) << i;
   }
 }
+
+// Lets the bases expire after seconds, unless a node asks for more.
+void ExpireQuickly(ArchiveSim& sim) {
+  sim.settings.archive_base_interval = 2 * kSecond;
+  sim.settings.archive_keep = 10 * kSecond;
+}
+
+std::uint64_t OldestBase(ArchiveSim& sim) { return sim.Survey().at(0).bases.at(0).number; }
 
 ARCHIVE_TEST(StoredKeepTest, OnlyAChangedFlagActsLikeConfigSet) {
   settings.archive_keep = 30 * kDayNanos;
@@ -41,6 +52,8 @@ ARCHIVE_TEST(StoredKeepTest, OnlyAChangedFlagActsLikeConfigSet) {
   EXPECT_EQ(ArchiveOf(0).keep_notice, "");
   RestartWith(*this, 0, std::nullopt);
   ExpectKeep(*this, "20d");
+  RestartWith(*this, 0, 7);
+  ExpectKeep(*this, "7d");
   RestartWith(*this, 0, 2);
   ExpectKeep(*this, "2d");
   RestartWith(*this, 0, std::nullopt);
@@ -67,17 +80,16 @@ ARCHIVE_TEST(StoredKeepTest, AChangeDuringAnOutageSurvivesAPowerCutAndThenAResto
 }
 
 ARCHIVE_TEST(StoredKeepTest, PruningReadsTheStoredValue) {
-  settings.archive_base_interval = 2 * kSecond;
-  settings.archive_keep = 10 * kSecond;
+  ExpireQuickly(*this);
   StartServer();
   Pass(2000);
   // Another node has stored this, and its reports do not arrive.
   bucket.Put(archive::KeepName({ArchiveOf(0).timeline, 2, kDayNanos}), "");
   WriteSteps(0, 200);
-  EXPECT_EQ(Survey().at(0).bases.at(0).number, 1u);
+  EXPECT_EQ(OldestBase(*this), 1u);
   ExpectKeep(*this, "1d");
   ShardOf(0).archive->SetKeep(5 * kSecond);
-  WaitUntil("a base has expired", [&] { return Survey().at(0).bases.at(0).number > 1; });
+  WaitUntil("a base has expired", [&] { return OldestBase(*this) > 1; });
 }
 
 ARCHIVE_TEST(StoredKeepTest, AClusterShortensItsHistoryOnlyWhenAllVotersHaveTheFlag) {
@@ -111,6 +123,36 @@ ARCHIVE_TEST(StoredKeepTest, AnUpgradedClusterStoresTheLongestFlagOfItsVoters) {
   Pass(10'000);
   Start(2);
   ExpectKeep(*this, "90d");
+}
+
+ARCHIVE_TEST(StoredKeepTest, NothingExpiresWhileTheFlagOfAVoterIsUnknown) {
+  ExpireQuickly(*this);
+  StartCluster();
+  for (int i = 0; i < 3; ++i) {
+    Stop(i);
+    ASSERT_TRUE(machine(i).file_system().RemoveFile("/db/ARCHIVE_KEEP").ok());
+  }
+  for (const std::string& name : bucket.Names("keep/")) bucket.Remove(name);
+  for (const int i : {0, 1}) Start(i);
+  Pass(5000);
+  WriteSteps(Leader(), 250);
+  EXPECT_EQ(OldestBase(*this), 1u);
+  EXPECT_THAT(ArchiveOf(0).keep_notice, HasSubstr("nothing expires"));
+  // A voter without an archive has no say.
+  node(2).settings.archive.clear();
+  Start(2);
+  WaitUntil("a base has expired", [&] { return OldestBase(*this) > 1; });
+  EXPECT_EQ(ArchiveOf(0).keep_notice, "");
+}
+
+ARCHIVE_TEST(StoredKeepTest, TheLeaderKeepsWhatANodeWithoutTheStoreHasBeenToldToKeep) {
+  ExpireQuickly(*this);
+  StartCluster();
+  const int follower = Follower();
+  without_store = {follower};
+  ASSERT_EQ(Ask(follower, "CONFIG SET archive-keep 90d"), "OK");
+  WriteSteps(Leader(), 250);
+  EXPECT_EQ(OldestBase(*this), 1u);
 }
 
 ARCHIVE_TEST(StoredKeepTest, ADelayedChangeDoesNotShortenALaterOne) {
