@@ -96,7 +96,10 @@ class HoleSearch {
         return found->second;
     }
     ASSIGN_OR_RETURN(const std::optional<SegmentHeader> header, IntactHeader(after));
-    return SegmentRun{after, header ? header->last.position : after, 1};
+    // A gap whose event is lost counts as a hole, at which the next survey finds it.
+    const bool continues =
+        header && (!header->is_gap() || std::ranges::count(log_.gaps, *header) > 0);
+    return SegmentRun{after, continues ? header->last.position : after, 1};
   }
 
   Status AddHole(std::uint64_t after, std::uint64_t last, std::optional<std::uint64_t> before) {

@@ -23,7 +23,7 @@ MissingSegments Find(objects::ObjectStore& store, net::Network& network,
 // Expects the ranges to have exactly those times, up to the end of the log, that a restore gives.
 void ExpectRangesMatchRestores(RestoreSite& site, const ModelLog& log) {
   const LogSurvey survey =
-      SurveyArchive(site.store, {}, Find(site.store, site.network).holes).value().at(0);
+      SurveyArchive(site.store, {}, {Find(site.store, site.network).holes}).value().at(0);
   for (std::uint64_t ms = log.bases().front().time_ms; ms <= log.now_ms(); ++ms) {
     const bool is_listed = std::ranges::any_of(survey.ranges, [ms](const RestorableRange& range) {
       return range.from_ms <= ms && ms <= range.to_ms;
@@ -63,6 +63,26 @@ TEST(MissingSegmentsTest, ATimeIsListedExactlyIfItCanBeRestored) {
     }
     EXPECT_THAT(Find(site.store, site.network, 0).warnings,
                 testing::ElementsAre(testing::HasSubstr("beach backup verify")));
+  });
+}
+
+TEST(MissingSegmentsTest, AGapEndsARangeEvenIfItsEventIsLost) {
+  RestoreSite::Run(SeedFromEnvironment(1), [](RestoreSite& site) {
+    ModelLog log(site.world, site.store, "/db", {7, 0}, SourceKind::kServer);
+    log.Wait(1);
+    log.CommitAndUpload(1);
+    log.Wait(1);
+    log.Gap();
+    log.Wait(1);
+    log.Base();
+    log.CommitAndUpload(1);
+    const std::vector<RestorableRange> ranges = SurveyArchive(site.store).value().at(0).ranges;
+    ASSERT_EQ(ranges.size(), 2u);
+    EXPECT_TRUE(Find(site.store, site.network).holes.empty());
+    for (const std::string& name : site.bucket.Names(EventsFolder(log.id())))
+      site.bucket.Remove(name);
+    const MissingObjects missing{Find(site.store, site.network).holes};
+    EXPECT_EQ(SurveyArchive(site.store, {}, missing).value().at(0).ranges, ranges);
   });
 }
 

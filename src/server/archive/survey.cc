@@ -65,13 +65,23 @@ Status SurveyBases(const LogCatalog& catalog, LogSurvey& survey) {
   return OkStatus();
 }
 
+void OmitIncompleteBases(LogId log, std::span<const MissingPiece> pieces, LogSurvey& survey) {
+  for (const MissingPiece& piece : pieces) {
+    const auto base = std::ranges::find(survey.bases, piece.base, &BaseSummary::number);
+    if (piece.log != log || base == survey.bases.end()) continue;
+    survey.bases.erase(base);
+    survey.problems.push_back(
+        {piece.name,
+         fmt::format("{}: it is missing, so base {} cannot be restored", piece.name, piece.base)});
+  }
+}
+
 // Gives an inherited base its time, or omits it.
-Status SurveyParent(const LogCatalog& catalog, std::span<const SegmentHole> holes,
-                    LogSurvey& survey) {
+Status SurveyParent(const LogCatalog& catalog, const MissingObjects& missing, LogSurvey& survey) {
   if (survey.bases.empty() || !survey.bases.front().is_inherited) return OkStatus();
   BaseSummary& base = survey.bases.front();
   ASSIGN_OR_RETURN(const LogSurvey parent,
-                   SurveyLog(LogCatalog(catalog.store(), ParentLogOf(catalog.log())), holes));
+                   SurveyLog(LogCatalog(catalog.store(), ParentLogOf(catalog.log())), missing));
   const bool is_open = parent.head && !parent.ranges.empty() && !parent.ranges.back().gap;
   const bool has_seal =
       parent.head && cluster::StartOfChild(parent.head->last.position).index >= base.position;
@@ -105,10 +115,15 @@ Status SurveyHead(const LogCatalog& catalog, LogSurvey& survey) {
 
 // Returns the gaps at which a restore must stop. Those are the gaps of the survey, and a loss after
 // the head, for which a server that leaves its timeline creates only the event.
-Result<std::vector<SegmentHeader>> SurveyGaps(const LogCatalog& catalog, LogSurvey& survey) {
+Result<std::vector<SegmentHeader>> SurveyGaps(const LogCatalog& catalog,
+                                              std::span<const SegmentHole> holes,
+                                              LogSurvey& survey) {
   if (survey.bases.empty() || !survey.last_segment) return survey.gaps;
   std::set<std::uint64_t> starts;
   if (survey.head && survey.head->is_gap()) starts.insert(survey.head->after.position);
+  for (const SegmentHole& hole : holes) {
+    if (hole.log == catalog.log()) starts.insert(hole.after);
+  }
   ObjectLister lister = catalog.Events();
   for (;;) {
     ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
@@ -142,6 +157,10 @@ void AddHoles(LogId log, std::span<const SegmentHole> holes, std::vector<Segment
   for (const SegmentHole& hole : holes) {
     // A hole that spans a base is found once before it, and once after it.
     if (hole.log != log || std::exchange(reported_end, hole.last) == hole.last) continue;
+    if (std::ranges::any_of(survey.gaps, [&](const SegmentHeader& gap) {
+          return gap.is_gap() && gap.after.position == hole.after;
+        }))
+      continue;
     const SegmentHeader stop{.log = log,
                              .after = {hole.after},
                              .last = {hole.last},
@@ -300,14 +319,15 @@ std::uint64_t LogSurvey::latest_from_ms() const {
                                                           : ListedRanges(*this).back().from_ms;
 }
 
-Result<LogSurvey> SurveyLog(const LogCatalog& catalog, std::span<const SegmentHole> holes) {
+Result<LogSurvey> SurveyLog(const LogCatalog& catalog, const MissingObjects& missing) {
   LogSurvey survey;
   // A base is recorded after its segments, so this order finds no base beyond the head.
   RETURN_IF_ERROR(SurveyBases(catalog, survey));
-  RETURN_IF_ERROR(SurveyParent(catalog, holes, survey));
+  OmitIncompleteBases(catalog.log(), missing.pieces, survey);
+  RETURN_IF_ERROR(SurveyParent(catalog, missing, survey));
   RETURN_IF_ERROR(SurveyHead(catalog, survey));
-  ASSIGN_OR_RETURN(std::vector<SegmentHeader> stops, SurveyGaps(catalog, survey));
-  AddHoles(catalog.log(), holes, stops, survey);
+  ASSIGN_OR_RETURN(std::vector<SegmentHeader> stops, SurveyGaps(catalog, missing.holes, survey));
+  AddHoles(catalog.log(), missing.holes, stops, survey);
   RETURN_IF_ERROR(SurveySteps(catalog, survey));
   RETURN_IF_ERROR(SurveyDescription(catalog, survey));
   SurveyRanges(stops, survey);
@@ -316,12 +336,12 @@ Result<LogSurvey> SurveyLog(const LogCatalog& catalog, std::span<const SegmentHo
 
 Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
                                              std::optional<std::uint64_t> timeline,
-                                             std::span<const SegmentHole> holes) {
+                                             const MissingObjects& missing) {
   ASSIGN_OR_RETURN(const std::set<LogId> logs, FindAllLogs(store));
   std::vector<LogSurvey> surveys;
   for (const LogId log : logs) {
     if (timeline && log.timeline != *timeline) continue;
-    ASSIGN_OR_RETURN(LogSurvey survey, SurveyLog(LogCatalog(store, log), holes));
+    ASSIGN_OR_RETURN(LogSurvey survey, SurveyLog(LogCatalog(store, log), missing));
     surveys.push_back(std::move(survey));
   }
   for (LogSurvey& survey : surveys) NoteLostShards(surveys, survey);

@@ -61,6 +61,19 @@ struct SegmentHole {
   std::uint64_t time_ms = 0;  // the last time that a restore reaches before the hole
 };
 
+// A base that cannot be restored, with the first piece that it lacks.
+struct MissingPiece {
+  LogId log;
+  std::uint64_t base = 0;
+  std::string name;
+};
+
+// Holds the results of missing_segments.h and missing_pieces.h.
+struct MissingObjects {
+  std::vector<SegmentHole> holes = {};
+  std::vector<MissingPiece> pieces = {};
+};
+
 struct LogSurvey {
   LogDescription description;
   std::vector<BaseSummary> bases;  // the usable and readable ones, oldest first
@@ -92,14 +105,15 @@ struct LogSurvey {
 // listed in the result. If the description is one of them, the survey infers its fields, and
 // leaves `database` empty. An error comes from the store, or is kNotSupported for a newer format.
 // An inherited base is usable only if a survey of the parent's log reaches the seal.
-// Each of the `holes` (see missing_segments.h) becomes a problem, and ends a range as a gap does.
-Result<LogSurvey> SurveyLog(const LogCatalog& catalog, std::span<const SegmentHole> holes = {});
+// Each missing object becomes a problem. A hole ends a range as a gap does, and a base that lacks a
+// piece is omitted.
+Result<LogSurvey> SurveyLog(const LogCatalog& catalog, const MissingObjects& missing = {});
 
 // Surveys all logs, or those of one timeline, in the order of their creation. This includes a log
 // that has lost its description. A backup that has lost a shard is a problem of the log 0.
 Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
                                              std::optional<std::uint64_t> timeline = {},
-                                             std::span<const SegmentHole> holes = {});
+                                             const MissingObjects& missing = {});
 
 struct FoundShardBase {
   const LogSurvey* log = nullptr;

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "archive/listed_ranges.h"
+#include "archive/missing_pieces.h"
 #include "archive/missing_segments.h"
 #include "archive/restore/shard_events.h"
 #include "archive/restore/shard_tree.h"
@@ -232,16 +233,18 @@ Outcome ListPositions(const Common& common, const std::string& at, const Surveye
   return kExitDone;
 }
 
-// Returns the surveys of `opened`, with ranges that end where a segment is missing.
-Result<std::vector<archive::LogSurvey>> SurveyWithHoles(const SurveyedArchive& opened,
-                                                        std::optional<std::uint64_t> timeline) {
+// Returns the surveys of `opened`, without the times that need a missing segment or piece.
+Result<std::vector<archive::LogSurvey>> SurveyWithLosses(const SurveyedArchive& opened,
+                                                         std::optional<std::uint64_t> timeline) {
   constexpr std::uint64_t kSearchNanos = 20'000'000'000;
   ASSIGN_OR_RETURN(
-      const archive::MissingSegments missing,
+      const archive::MissingSegments segments,
       archive::FindMissingSegments(*opened.store, net::PosixNetwork(), opened.logs, kSearchNanos));
-  SayWarnings(missing.warnings);
-  if (missing.holes.empty()) return opened.logs;
-  return archive::SurveyArchive(*opened.store, timeline, missing.holes);
+  SayWarnings(segments.warnings);
+  ASSIGN_OR_RETURN(const std::vector<archive::MissingPiece> pieces,
+                   archive::FindMissingPieces(*opened.store, opened.logs));
+  if (segments.holes.empty() && pieces.empty()) return opened.logs;
+  return archive::SurveyArchive(*opened.store, timeline, {segments.holes, pieces});
 }
 
 }  // namespace
@@ -258,7 +261,7 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
   std::set<std::uint64_t> timelines;
   std::vector<std::string> logs;
   ASSIGN_OR_RETURN(std::vector<archive::LogSurvey> listed,
-                   SurveyWithHoles(opened, arguments.timeline));
+                   SurveyWithLosses(opened, arguments.timeline));
   std::erase_if(listed, std::mem_fn(&archive::LogSurvey::is_shard_of_backups));
   listed = archive::WithListedRanges(listed);
   for (const archive::LogSurvey& log : listed) {
