@@ -175,7 +175,7 @@ Status ServerArchive::CheckStartWithKeys() const {
   const Error& error = verdict.error();
   if (error.code() == Code::kConflict) return service::InvalidArgument(error.message());
   if (stopping_) return error;
-  logger_.Warning("starting a cluster without knowing whether the archive is its own: " +
+  logger_.Warning("the cluster starts, and checks its archive before the first upload: " +
                   error.message());
   return OkStatus();
 }
@@ -214,7 +214,9 @@ void ServerArchive::MaintainFeed() {
   // The memtables need space both in the WAL and in tables.
   const std::uint64_t reserve =
       2 * std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4);
-  const Status outcome = feed_->Maintain(settings.archive_buffer, reserve);
+  // The engine drops whole WAL files, so a smaller buffer would leave gaps without any outage.
+  const std::uint64_t buffer = std::max<std::uint64_t>(settings.archive_buffer, reserve);
+  const Status outcome = feed_->Maintain(buffer, reserve);
   const std::string problem =
       outcome.ok() ? "" : "the archive cannot retain the WAL: " + outcome.error().message();
   MutexLock lock(mu_);

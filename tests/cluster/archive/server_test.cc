@@ -210,6 +210,21 @@ ARCHIVE_TEST(ServerArchiveTest, ByDefaultOnlyTheFreeSpaceLimitsTheBacklog) {
   EXPECT_THAT(limit_gib, testing::AllOf(testing::Ge(85u), testing::Le(115u)));
 }
 
+ARCHIVE_TEST(ServerArchiveTest, ASmallBufferStillKeepsWholeWalFiles) {
+  settings.memory = 64u << 20;
+  settings.write_buffer = 16u << 20;
+  settings.archive_buffer = 2u << 20;
+  settings.archive_interval = 30 * kSecond;
+  blob_bytes = 60'000;
+  StartServer();
+  WriteSteps(0, 80);
+  ASSERT_EQ(ServerDb(*this).Flush().ToString(), "ok");
+  EXPECT_GT(RetainedBytes(*this), settings.archive_buffer);
+  Pass(31'000);
+  EXPECT_EQ(ArchiveOf(0).gaps, 0u);
+  EXPECT_EQ(RestoredSteps(), last_step());
+}
+
 ARCHIVE_TEST(ServerArchiveTest, AnAbsentStoreDoesNotFillTheDisk) {
   blob_bytes = 100'000;
   StartServer();
@@ -220,6 +235,21 @@ ARCHIVE_TEST(ServerArchiveTest, AnAbsentStoreDoesNotFillTheDisk) {
   bucket.SetOutage(StoreOutage::kNone);
   AwaitArchived(0);
   ExpectOneTimeline(2);
+}
+
+ARCHIVE_TEST(ServerArchiveTest, ABurstOnASmallDiskLeavesNoGapWhileTheStoreWorks) {
+  settings.write_buffer = 1u << 20;
+  StartServer();
+  machine(0).faults().LimitSpace(32u << 20);
+  Pass(2000);
+  // Each half of these writes exceeds a quarter of the disk, and all take less than a second.
+  RespClient client = Connect(0);
+  for (int i = 0; i < 80; ++i) {
+    ASSERT_EQ(client.AskWords({"SET", "blob", std::string(256u << 10, 'x')}), "OK");
+    Pass(10);
+  }
+  Pass(3000);
+  EXPECT_EQ(ArchiveOf(0).gaps, 0u);
 }
 
 ARCHIVE_TEST(ServerArchiveTest, ANearlyFullDiskLeavesOneGapAndOneNewBase) {

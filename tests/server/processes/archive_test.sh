@@ -9,7 +9,6 @@ check "a released duration keeps its unit" '*idle-timeout = "24h"*' beachd --idl
 check "too short a history" "*archive-keep: expected*from 1h to 3650d*<exit 2>" beachd --archive-keep 59m --check-config
 check "an option without an archive" "*warning: archive-keep is ignored*" beachd --archive-keep 1d --check-config
 check "a missing key file" "*archive-key-file: cannot read*<exit 2>" beachd --archive-key-file absent --check-config
-check "a small buffer" "*warning: archive-buffer is 2*raise it*" beachd --archive backup --archive-buffer 2mb --check-config
 mkdir inner && ln -s inner link
 for address in inner inner/backup ./other/../inner/backup link/backup; do
   check "the archive $address is inside the data directory" "*inside the data directory*<exit 2>" \
