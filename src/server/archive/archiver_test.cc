@@ -168,12 +168,14 @@ TEST(ArchiverTest, BaseThatDoesNotFitLeavesTheSpaceToTheSegments) {
     while (noise.size() < 20'000) noise += std::to_string(site.random.Next());
     site.Commit(site.leader(), {{ChangeKind::kPut, "large", noise}});
     site.Pass(3, Load::kIdle);
+    const std::vector<std::string> pieces = site.bucket.Names(PiecesFolder(node.log_id()));
     site.bucket_bytes_max = site.bucket.bytes() + 8000;
     site.schedule.base_interval_nanos = 5 * kSecond;
     site.Pass(20);
     site.Pass(3, Load::kIdle);
     EXPECT_THAT(node.archiver->status().problem, HasSubstr("cannot make a base"));
     EXPECT_EQ(site.Survey().bases.size(), 1u);
+    EXPECT_EQ(site.bucket.Names(PiecesFolder(node.log_id())), pieces);
     site.CheckNothingIsMissing();
   });
 }

@@ -266,6 +266,12 @@ Status ModelSite::Before(SiteNode& one, const StoreRequest& request) {
 }
 
 Status ModelSite::After(SiteNode& one, const StoreRequest& request) {
+  // Only the stored piece shows whether it fits.
+  if (request.op == StoreOp::kCreate && bucket_bytes_max != 0 &&
+      bucket.bytes() > bucket_bytes_max && ParsePieceName(one.node.log_id(), request.name)) {
+    bucket.Remove(request.name);
+    return Error(Code::kNoSpace, "the bucket is full");
+  }
   if (request.op == StoreOp::kCreate) NoteCreation(one, request.name);
   if (request.op == StoreOp::kDelete) NoteDeletion(one, request.name);
   const bool changes = request.op == StoreOp::kCreate || request.op == StoreOp::kDelete;
