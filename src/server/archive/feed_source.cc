@@ -121,6 +121,7 @@ Status FeedSource::LimitRetention(std::uint64_t buffer_bytes, std::uint64_t rese
 
   const std::uint64_t wanted = std::min(buffer_bytes, reserve_bytes);
   MutexLock lock(mu_);
+  space_bytes_ = limit < buffer_bytes ? std::optional(limit) : std::nullopt;
   if (limit < wanted) {
     free_bytes_needed_ = FreeBytesToKeep(wanted, reserve_bytes);
   } else {
@@ -128,6 +129,11 @@ Status FeedSource::LimitRetention(std::uint64_t buffer_bytes, std::uint64_t rese
     awaits_space_ = false;
   }
   return limited;
+}
+
+std::optional<std::uint64_t> FeedSource::space_bytes() {
+  MutexLock lock(mu_);
+  return space_bytes_;
 }
 
 Status FeedSource::CheckSpaceAfterLoss() {

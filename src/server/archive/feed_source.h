@@ -56,6 +56,7 @@ class FeedSource final : public LogSource {
   Result<SourceRead> Read(Point after, std::size_t bytes_max) override EXCLUDES(feed_mu_, mu_);
   void Release(Point point) override EXCLUDES(mu_);
   Status CheckSpaceAfterLoss() override EXCLUDES(mu_);
+  std::optional<std::uint64_t> space_bytes() override EXCLUDES(mu_);
   Result<std::uint64_t> Checkpoint(const std::string& directory) override;
 
  private:
@@ -89,6 +90,7 @@ class FeedSource final : public LogSource {
   // While the disk has no space for two WAL files, this is the free space that they need.
   std::optional<std::uint64_t> free_bytes_needed_ GUARDED_BY(mu_);
   bool awaits_space_ GUARDED_BY(mu_) = false;
+  std::optional<std::uint64_t> space_bytes_ GUARDED_BY(mu_);
 };
 
 // Turns the change feed off and removes TIMELINE, if a FeedSource has used the directory before.

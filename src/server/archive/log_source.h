@@ -117,6 +117,9 @@ class LogSource {
   // archiver calls it when a standalone server has lost batches, and records the gap only when it
   // succeeds.
   virtual Status CheckSpaceAfterLoss() { return OkStatus(); }
+  // Returns how many unarchived bytes the source can keep, if its free space is what limits them.
+  // A burst of writes may exceed a small limit before the next regular upload.
+  virtual std::optional<std::uint64_t> space_bytes() { return std::nullopt; }
 
   // Creates a checkpoint in `directory`, which does not exist, and returns the position of its last
   // batch. ReadCheckpointSummary in checkpoint_files.h reads that from the checkpoint itself.

@@ -54,7 +54,12 @@ std::size_t SegmentPacker::size() const {
 }
 
 bool SegmentPacker::is_full() const {
-  return size() >= segment_bytes_ || meets_step_ || meets_lost_batches_;
+  // The source frees its space only after an upload, and needs some for the writes during it.
+  constexpr std::uint64_t kEarlyBytesMin = 512u << 10;
+  const std::uint64_t early_bytes =
+      std::max(source_.space_bytes().value_or(UINT64_MAX) / 4, kEarlyBytesMin);
+  return size() >= std::min<std::uint64_t>(segment_bytes_, early_bytes) || meets_step_ ||
+         meets_lost_batches_;
 }
 
 bool SegmentPacker::is_due() const {

@@ -1,5 +1,6 @@
 #include "archive/writer_state.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string_view>
 #include <utility>
@@ -91,6 +92,15 @@ void WriterState::Report(WriterTask task, const Status& outcome) {
   } else if (before.ok() || before.error().code() != outcome.error().code()) {
     logger_.Warning(WriterProblemText(index, outcome.error()));
   }
+}
+
+std::uint64_t WriterContext::NextPollNanos() const {
+  constexpr std::uint64_t kNanosPerByte = 4;  // for writes of 250 MB/s
+  constexpr std::uint64_t kPauseNanosMin = 25'000'000;
+  const std::uint64_t bytes =
+      std::min(source.space_bytes().value_or(UINT64_MAX), kOneSecondNanos / kNanosPerByte);
+  const std::uint64_t pause = std::max(bytes * kNanosPerByte, kPauseNanosMin);
+  return (Nanos() / pause + 1) * pause;
 }
 
 void WriterState::CountGap(std::string_view details) {

@@ -171,7 +171,8 @@ struct WriterContext {
 
   std::uint64_t Nanos() const { return network.clock().MonotonicNanos(); }
   // Returns the next whole second, at which the polls of all of a node's archivers share a wake-up.
-  std::uint64_t NextPollNanos() const { return (Nanos() / kOneSecondNanos + 1) * kOneSecondNanos; }
+  // The polls are more frequent if a second of writes could exceed the source's space.
+  std::uint64_t NextPollNanos() const;
   // Reads the clock that dates the log. In a cluster, a minority of wrong clocks does not move it.
   std::uint64_t WallMs() const { return source.DateMs().value_or(OwnWallMs()); }
   std::uint64_t OwnWallMs() const { return environment.clock().WallMicros() / 1000; }
