@@ -54,9 +54,14 @@ Status CheckPlanIsComplete(const archive::TimelinePlan& plan) {
   }
   if (losses.empty()) return OkStatus();
   return Error(Code::kInvalidArgument,
-               fmt::format("{}; keep the server's directory if it still exists, and choose an "
-                           "earlier time with --at, or add --force to restore what is there",
-                           fmt::join(losses, "; ")));
+               fmt::format("{}; {}", fmt::join(losses, "; "), archive::kRemedyForMissingWrites));
+}
+
+archive::RestoreOptions RestoreOptionsOf(const BackupArguments& arguments,
+                                         StageProgress& progress) {
+  archive::RestoreOptions options = RestoreOptionsWith(progress);
+  options.may_end_at_gap = arguments.force;
+  return options;
 }
 
 Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
@@ -65,7 +70,7 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
   const auto restore = [&] {
     StageProgress progress(console, "restoring");
     return archive::RestorePartFromArchive(*opened.store, plan, arguments.part, arguments.directory,
-                                           RestoreOptionsWith(progress));
+                                           RestoreOptionsOf(arguments, progress));
   };
   ASSIGN_OR_RETURN(const archive::PartReport report, restore());
   const archive::RestoreReport& total = report.total;
@@ -111,11 +116,11 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
   if (!plan.backup && request.time_ms && total.time_ms > plan.end_ms)
     console.WriteLine("this timeline ends at " + archive::TimeText(plan.end_ms));
   if (part.number == 1 && part.count > 1) {
-    console.WriteLine(
-        fmt::format("restore each other part K on its own node with:\n"
-                    "  beach backup restore {} DIR --timeline {}{} --part K/{} --cluster-id {}{}",
-                    Readable(arguments.repository), timeline, choice, part.count, cluster_id,
-                    arguments.key_file.empty() ? "" : " --key-file FILE"));
+    console.WriteLine(fmt::format(
+        "restore each other part K on its own node with:\n"
+        "  beach backup restore {} DIR --timeline {}{} --part K/{} --cluster-id {}{}{}",
+        Readable(arguments.repository), timeline, choice, part.count, cluster_id,
+        arguments.key_file.empty() ? "" : " --key-file FILE", arguments.force ? " --force" : ""));
   }
   console.WriteLine("start this node of the new cluster " + cluster_id + " with --cluster join");
   return kExitDone;
@@ -142,7 +147,7 @@ Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, C
                                         ? "restoring " + archive::TimeText(*request.time_ms)
                                         : "restoring");
     return archive::RestoreFromArchive(*opened.store, plan, arguments.directory,
-                                       RestoreOptionsWith(progress));
+                                       RestoreOptionsOf(arguments, progress));
   };
   ASSIGN_OR_RETURN(const archive::RestoreReport report, restore());
   std::vector<std::string> warnings = whole.warnings;

@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
+#include "archive/names.h"
 #include "archive/restore/model_test_util.h"
 #include "archive/restore/restore_target.h"
 #include "archive/restore/time_text.h"
@@ -98,6 +99,18 @@ TEST_F(BeachArchiveTest, TheListEndsARangeBeforeAMissingSegment) {
   EXPECT_EQ(JsonOf("list")["logs"][0]["ranges"][0]["to_ms"], last_ms - 1);
 }
 
+TEST_F(BeachArchiveTest, TheListOmitsABaseThatLacksAPiece) {
+  model.Wait(5);
+  model.CommitAndUpload(3);
+  EXPECT_FALSE(JsonOf("list")["logs"][0]["ranges"].empty());
+  const std::string lost = store->List(archive::PiecesFolder(model.id()), "", 1).value().at(0).name;
+  ASSERT_TRUE(store->Delete(lost).ok());
+  const ProgramResult listed = Backup("list");
+  EXPECT_EQ(listed.exit_code, 1);
+  EXPECT_THAT(listed.out, HasSubstr("damaged: " + lost));
+  EXPECT_TRUE(JsonOf("list")["logs"][0]["ranges"].empty());
+}
+
 TEST_F(BeachArchiveTest, ChangesAndHistoryLeadToTheMomentBeforeAFlush) {
   model.Commit(10);
   model.CommitLastingKey();
@@ -173,6 +186,14 @@ TEST_F(BeachArchiveTest, AnEndInAGapNeedsForceAndAnEndedTimelineIsRemoved) {
   EXPECT_THAT(Backup("prune", {"--timeline", "00000000000000a1"}).out,
               HasSubstr("removed timeline 00000000000000a1"));
   EXPECT_EQ(JsonOf("list")["logs"].size(), 1u);
+}
+
+TEST_F(BeachArchiveTest, AGapWhoseEventIsMissingNeedsForceToo) {
+  model.CommitAndUpload(3);
+  model.Gap();
+  ASSERT_GT(std::filesystem::remove_all(place + "/" + archive::EventsFolder({0xa1, 0})), 0u);
+  ExpectRefusal(2, "the archive lacks the writes after", "restore", {target});
+  EXPECT_THAT(Backup("restore", {target, "--force"}).err, HasSubstr("warning: the writes after"));
 }
 
 TEST_F(BeachArchiveTest, AnAbandonedTimelineBlocksNoRestoreAndCanBeRemoved) {

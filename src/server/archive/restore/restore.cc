@@ -175,7 +175,7 @@ class Restorer {
       if (!plan_.Includes(reached, link->segment->header().last_time_ms)) break;
     }
     if (plan_.range.gap && !plan_.until_ms && !plan_.until_position && report_.warnings.empty())
-      WarnOfLoss(plan_.survey.EndOf(plan_.range));
+      RETURN_IF_ERROR(EndAtGap(plan_.survey.EndOf(plan_.range)));
     report_.bytes += chain.bytes();
     return WritePending(db);
   }
@@ -234,20 +234,25 @@ class Restorer {
     return OkStatus();
   }
 
-  void WarnOfLoss(std::uint64_t begin_ms) {
+  Status EndAtGap(std::uint64_t begin_ms) {
+    if (!options_.may_end_at_gap) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("the archive lacks the writes after {}, because of a gap; {}",
+                               TimeText(begin_ms), kRemedyForMissingWrites));
+    }
     report_.time_ms = std::min(report_.time_ms, begin_ms);
     report_.warnings.push_back(fmt::format(
         "the writes after {} are lost, because the archive has a gap there and no later base",
         TimeText(begin_ms)));
+    return OkStatus();
   }
 
   // The plan knows every gap, unless its event is missing.
   Status StopAtUnlistedGap(const SegmentHeader& gap) {
     // A shard's log has no time before its first write.
     const std::uint64_t begin_ms = std::max(gap.previous_time_ms, parent_ ? plan_.base.time_ms : 0);
-    if (!plan_.until_ms && !plan_.until_position) {
-      WarnOfLoss(begin_ms);
-    } else if (plan_.Includes(gap.after.position + 1, begin_ms + 1)) {
+    if (!plan_.until_ms && !plan_.until_position) return EndAtGap(begin_ms);
+    if (plan_.Includes(gap.after.position + 1, begin_ms + 1)) {
       return Error(Code::kInvalidArgument,
                    fmt::format("this moment is inside the gap that begins after {}: restore that "
                                "time, or the time of a later base",

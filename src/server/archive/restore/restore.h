@@ -26,6 +26,10 @@ namespace beachdb::archive {
 // batches after the base may need more, but how much is unknown until they have been compacted.
 inline constexpr std::uint64_t kRestoreSpareBytes = 64u << 20;
 
+inline constexpr const char* kRemedyForMissingWrites =
+    "keep the server's directory if it still exists, and choose an earlier time with --at, or add "
+    "--force to restore what is there";
+
 struct RestoreProgress {
   enum class Stage : std::uint8_t { kReadBase, kReadSegments, kCheckDatabase };
 
@@ -42,6 +46,8 @@ struct RestoreOptions {
   // An optional callback, which runs on the calling thread.
   std::function<void(const RestoreProgress&)> progress = {};
   RestartIndexes restart_indexes = {};
+  // If this is false, a gap that cuts the latest state short is an error instead of a warning.
+  bool may_end_at_gap = true;
 };
 
 struct RestoreReport {
@@ -56,7 +62,7 @@ struct RestoreReport {
 
 // Restores the planned state into `directory`, which is durable when the call returns. kCorruption
 // names a damaged or missing object, and a state that does not need it. kInvalidArgument means that
-// the directory is in use, or that the time turned out to be in a gap, or that the base was pruned
+// the directory is in use, or that the state turned out to be in a gap, or that the base was pruned
 // meanwhile. After any error, the call may be repeated with the same directory.
 Result<RestoreReport> RestoreFromArchive(objects::ObjectStore& store, const RestorePlan& plan,
                                          const std::string& directory,

@@ -287,6 +287,8 @@ void AddWarnings(std::span<const LogSurvey> logs, const RestoreRequest& request,
         fmt::format("this timeline was written last, but timeline {0} has other writes up to {1}: "
                     "to restore those instead, add --timeline {0}",
                     TimelineText(TimelineOfLog(&log)), TimeText(log.end_ms())));
+    // A copy that has outlived its original may have replaced it, or may have been a test.
+    if (log.description.created_ms < plan.survey.description.created_ms) plan.lacks_writes = true;
   }
   const std::size_t choices = warnings.size();
   // A server that has left its timeline cannot record a gap in it.
@@ -307,7 +309,7 @@ void AddWarnings(std::span<const LogSurvey> logs, const RestoreRequest& request,
         fmt::format("the newer timeline {} began at {}, but it has no base and cannot be restored",
                     TimelineText(TimelineOfLog(&log)), TimeText(created_ms)));
   }
-  plan.lacks_writes = warnings.size() > choices;
+  if (warnings.size() > choices) plan.lacks_writes = true;
 }
 
 }  // namespace

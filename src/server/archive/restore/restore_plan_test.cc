@@ -140,6 +140,9 @@ TEST(RestorePlanTest, APlanSaysWhetherItMayLackWritesOfTheRequestedState) {
   EXPECT_FALSE(lacks_writes(later, {.time_ms = 900'000}));
   EXPECT_FALSE(lacks_writes(later, {}));
   EXPECT_FALSE(lacks_writes(LogWith(2, 140, {{150, 160}}), {})) << "an abandoned timeline";
+  const LogSurvey outliving_copy = LogWith(2, 140, {{150, 990'000}});
+  EXPECT_TRUE(lacks_writes(outliving_copy, {}));
+  EXPECT_FALSE(lacks_writes(outliving_copy, {.timeline = 2}));
 }
 
 TEST(RestorePlanTest, NoTimeChoosesBetweenTwoDatabases) {
