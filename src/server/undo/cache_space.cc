@@ -11,6 +11,7 @@
 #include "protocol/words.h"
 #include "service/keyspace.h"
 #include "service/settings.h"
+#include "types/packed_size.h"
 
 namespace beachdb::undo {
 namespace {
@@ -49,19 +50,18 @@ Result<CacheSpace> CacheSpace::Ask(LiveServer& server) {
 
 Result<std::int64_t> CacheSpace::CountedBytes(const KeyChange& change,
                                               const types::Contents& value) const {
-  // Whether a string may be evicted depends only on whether it is an integer.
-  constexpr std::size_t kStartBytes = 32;
   const bool is_string = value.type == types::Type::kString;
-  std::optional<std::string> start;
+  std::optional<std::string> start;  // is long enough to tell a string from an integer
   std::uint64_t bytes = 0;
   RETURN_IF_ERROR(value.visit([&](types::Row row) {
-    if (!start) start = is_string ? row[0].substr(0, kStartBytes) : "";
-    for (const std::string_view text : row) bytes += text.size() + (is_string ? 0 : 2);
+    if (!start) start = is_string ? row[0].substr(0, types::kIntegerTextBytesMax + 1) : "";
+    for (const std::string_view text : row)
+      bytes += is_string ? text.size() : types::PackedStringSize(value.type, text);
     return true;
   }));
   const std::string key = service::StoredKey(change.database, change.key);
-  if (!start || !options_.IsInDatabases(key) || options_.exempt.Matches(change.key) ||
-      (options_.needs_ttl && value.expires_at_ms == 0))
+  if (!start || options_.TreatmentOf({key, *start, value.expires_at_ms, !is_string}) !=
+                    service::KeyTreatment::kEvictable)
     return std::int64_t{0};
   return static_cast<std::int64_t>(service::CachedSize(key, bytes));
 }

@@ -26,7 +26,7 @@ class CacheSpace {
   std::string Refusal() const;
 
  private:
-  // Returns an upper estimate of the bytes that the key counts towards maxmemory.
+  // Returns an estimate of the bytes that the key counts towards maxmemory.
   Result<std::int64_t> CountedBytes(const KeyChange& change, const types::Contents& value) const;
 
   service::EvictionOptions options_;

@@ -118,7 +118,7 @@ Result<SurveyedArchive> OpenArchiveOfServer(undo::LiveServer& server, BackupArgu
   // The archive itself shows whether it has reached a position.
   const std::uint64_t* const time = std::get_if<std::uint64_t>(&*arguments.query.to);
   if (time != nullptr && *time > SystemTimeMs())
-    return Error(Code::kInvalidArgument, "--to is in the future; a time without a zone is in UTC");
+    return Error(Code::kInvalidArgument, "--to is in the future: check its zone, or write now");
   Result<SurveyedArchive> opened = SurveyedArchive();
   RETURN_IF_ERROR(server.Retry([&]() -> Status {
     ASSIGN_OR_RETURN(const auto live, undo::AskArchived(server));

@@ -293,6 +293,17 @@ HISTORY_TEST(RecoveryTest, OnlyKeysThatCannotBeEvictedExceedMaxmemory) {
   EXPECT_EQ(accident.Undo(), "a done, b done, c restored");
 }
 
+HISTORY_TEST(RecoveryTest, KeysThatEvictionSparesNeedNoSpaceInTheCache) {
+  StartServer();
+  const std::string value(1'200'000, 'x');
+  for (const char* key : {"jobs", "page"}) Connect(0).AskWords({"RPUSH", key, value});
+  Connect(0).AskWords({"SET", "text", value});
+  Ask(0, "EXPIRE page 9999");
+  Accident accident(*this, "FLUSHALL");
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 1mb maxmemory-policy allkeys-lru"), "OK");
+  EXPECT_EQ(accident.Undo(), "jobs restored, page failed, text failed");
+}
+
 std::string LoadLibrary(const std::string& name, int result) {
   return fmt::format(
       R"x(FUNCTION LOAD REPLACE "#!lua name={0}\nredis.register_function('{0}', function() return {1} end)")x",
