@@ -17,11 +17,11 @@
 #include "tools/beach/database.h"
 #include "tools/beach/export_output.h"
 #include "tools/beach/export_rdb.h"
+#include "tools/beach/export_receipts.h"
 #include "tools/beach/export_records.h"
 #include "tools/beach/indexes.h"
 #include "tools/cli/consent.h"
 #include "tools/cli/progress.h"
-#include "types/receipt.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::tools {
@@ -61,24 +61,10 @@ Status NoteScripts(const Common& common, bool has_functions) {
   return OkStatus();
 }
 
-Result<std::uint64_t> CountOpenReceipts(const Common& common, DatabaseUse& db) {
-  if (common.remote != nullptr) return rdb_keys::CountRemoteReceipts(*common.remote);
-  types::SnapshotRecords records(db.local());
-  return types::CountReceipts(records);
-}
-
-// An export omits receipts, because it would otherwise double every running job.
-Status CheckNoReceipts(const Common& common, DatabaseUse& db, Consent& consent) {
-  const Result<std::uint64_t> count = CountOpenReceipts(common, db);
-  if (!count.ok()) {
-    return consent.Ask("the open receipts, whose jobs are not exported, cannot be counted: " +
-                           count.error().message(),
-                       "use a backup", count.error().code());
-  }
-  if (*count == 0) return OkStatus();
-  return consent.Ask(
-      fmt::format("the jobs of {} are not exported", Counted(*count, "open receipt")),
-      "stop the workers and wait until BEACH.RECEIPTS LIST is empty, use a backup");
+service::KeyRange RangeOfExport(const IteratorOptions& options) {
+  service::KeyRange range = service::KeyRange::OfPrefix(options.prefix);
+  range.NarrowTo({std::string(options.lower), std::string(options.upper)});
+  return range;
 }
 
 Result<IndexDefinitions> IndexesOfSource(const Common& common, DatabaseUse& db) {
@@ -169,9 +155,7 @@ Status ExportContents(const Common& common, DatabaseUse& db, const IteratorOptio
     RETURN_IF_ERROR(exporter.AddAll(it, ""));
   }
   if (is_whole_server) {
-    service::KeyRange range = service::KeyRange::OfPrefix(options.prefix);
-    range.NarrowTo({std::string(options.lower), std::string(options.upper)});
-    RETURN_IF_ERROR(ExportOtherDatabases(common, range, exporter));
+    RETURN_IF_ERROR(ExportOtherDatabases(common, RangeOfExport(options), exporter));
     if (is_whole) RETURN_IF_ERROR(ExportFunctions(*common.remote, exporter, consent));
   }
   if (is_whole) RETURN_IF_ERROR(ExportIndexes(common, db, exporter, consent));
@@ -199,7 +183,9 @@ Outcome ExportAsRdb(const Common& common, const ExportArguments& arguments, Cons
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   ASSIGN_OR_RETURN(const bool is_sharded, NoteShardedSource(common));
   Consent consent(arguments.force);
-  RETURN_IF_ERROR(CheckNoReceipts(common, db, consent));
+  Common whole = common;
+  whole.has_select = false;  // The file has all databases despite --select 0.
+  RETURN_IF_ERROR(CheckNoReceipts(whole, db, {}, consent));
   ExportOutput out(console);
   RETURN_IF_ERROR(out.OpenTemporary(arguments.file));
   RdbExportChecks checks(arguments.product, consent);
@@ -246,14 +232,14 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   ASSIGN_OR_RETURN(const DatabaseId database,
                    arguments.format == ExportFormat::kBatches ? IdentityOf(common) : DatabaseId());
   Consent consent(arguments.force);
-  RETURN_IF_ERROR(CheckNoReceipts(common, db, consent));
-  ExportOutput out(console);
-  RETURN_IF_ERROR(out.Open(arguments.file));
   IteratorOptions options;
   options.fill_cache = false;
   options.lower = from;
   options.upper = to;
   options.prefix = prefix;
+  RETURN_IF_ERROR(CheckNoReceipts(common, db, RangeOfExport(options), consent));
+  ExportOutput out(console);
+  RETURN_IF_ERROR(out.Open(arguments.file));
   std::uint64_t records = 0;
   {
     Progress progress(console, "exporting", "records");

@@ -19,6 +19,11 @@ for format in jsonl rdb; do
   check "an export from the server as $format is refused" "$note--force*<exit 2>" remote export "remote.$format"
   check "unless it is forced" "$note exported 1 record*" remote export "remote.$format" --force
 done
+check "an export of other keys needs no consent" "exported 0 records*" remote export prefix.jsonl --prefix user:
+check "nor does one of another database" "exported 0 records*" remote --select 1 export other.jsonl
+check "unlike one of the queue" "$note--force*<exit 2>" remote --select 0 export queue.jsonl --prefix q
+check "other keys of the directory" "exported 0 records*" beach --db db export before-q.jsonl --to q
+check "the queue in the directory" "$note--force*<exit 2>" beach --db db export queue.jsonl --from q
 check "SYNC logs their number" "*omits the jobs of 2 open receipts*" cat log
 remote backup create "$work/repository" > /dev/null
 stop_beachd
