@@ -49,6 +49,7 @@ struct PutArguments {
   std::string key;
   std::optional<std::string> value;  // unset if the value is read from `from_file`
   std::string from_file;             // the file that holds the value; "-" is standard input
+  bool force = false;                // store the value "-" although standard input has data
   bool if_absent = false;
   std::optional<std::string> if_equals;
   std::optional<std::uint64_t> expires_in;  // the TTL in seconds

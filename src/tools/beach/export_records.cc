@@ -102,9 +102,8 @@ Status RecordExporter::AddRow(std::string_view key, const Records& at) {
   }
   const std::string line = ToTsvLine(key, at.value());
   if (records_ == 0) {
-    // If the first record looks like a TSV header line, write a real header above it. Otherwise
-    // `beach load` would mistake the record for the header and skip it.
-    RETURN_IF_ERROR(out_.Write(TsvHeaderColumns(line) ? "Key\tValue\n" : ByteOrderMarkFor(line)));
+    RETURN_IF_ERROR(out_.Write(NeedsTsvHeader(line) ? std::string(kTsvHeader) + "\n"
+                                                    : std::string(ByteOrderMarkFor(line))));
   }
   return out_.Write(line + "\n");
 }

@@ -212,17 +212,6 @@ class Loader {
   std::uint64_t expired_ = 0;
 };
 
-// Prints a note if the first key is enclosed in quotes. A spreadsheet probably added the quotes,
-// but in TSV they become part of the key.
-void NoteQuotes(const WriteBatch& batch) {
-  BatchReader reader(batch.bytes());
-  BatchOp first;
-  if (!reader.Next(first) || first.key.size() < 2) return;
-  if (!first.key.starts_with('"') || !first.key.ends_with('"')) return;
-  Say("beach", "note: the quotes around " + EscapeBytes(first.key) +
-                   " are part of the key; --format csv reads tables with quotes");
-}
-
 // Validates the input before the database is opened, so that a rejected file changes nothing and
 // creates no database.
 //
@@ -256,7 +245,6 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
       return Error(taken.error().code(), taken.error().message() + "; nothing was stored" + before);
     }
     if (!*more) break;
-    if (records == 0 && arguments.source.format == LoadFormat::kTsv) NoteQuotes(batch);
     if (!whole) {
       input.Stay();
       return OkStatus();

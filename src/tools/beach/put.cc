@@ -61,8 +61,10 @@ bool InputIsWaiting() {
 
 Result<std::string> ValueOf(const Common& common, const PutArguments& arguments) {
   if (!arguments.value) return ReadValue(arguments.from_file);
-  if (*arguments.value == "-" && common.kept == nullptr && InputIsWaiting()) {
-    Say("beach", "note: the value is a dash; use --from-file - to read standard input");
+  if (*arguments.value == "-" && !arguments.force && common.kept == nullptr && InputIsWaiting()) {
+    return Error(Code::kInvalidArgument,
+                 "the value is a dash, but standard input has data: use --from-file - to store "
+                 "that data, or add --force to store the dash");
   }
   return ArgumentBytes(common, *arguments.value);
 }

@@ -34,6 +34,8 @@ void AddPut(CLI::App& app, CommandLine& line) {
       ->excludes(absent);
   AddSeconds(*command, "--expires-in", "the TTL: seconds, or a duration such as 5m, 1h or 7d",
              [&line](std::uint64_t seconds) { line.put.expires_in = seconds; });
+  command->add_flag("--force", line.put.force,
+                    "store the value '-' although standard input has data");
   command->callback([&line, value, file] {
     if (value->count() + file->count() == 0) throw CLI::RequiredError("VALUE");
     line.run = [&line](Console& c) { return Put(line.common, line.put, c); };

@@ -119,6 +119,19 @@ bool HasWindowsPath(std::string_view line) {
   return is_path(line) || is_path(line.substr(line.find('\t') + 1));
 }
 
+// Returns the columns of the key and the value if a TSV line names them.
+std::optional<CsvColumns> TsvHeaderColumns(std::string_view line) {
+  line = line.substr(0, line.find_last_not_of('\t') + 1);
+  const auto found = ColumnsByName(line, "key", "value", "\t");
+  if (!found.ok()) return std::nullopt;
+  return *found;
+}
+
+bool StartsWithQuotedField(std::string_view line) {
+  const std::string_view field = line.substr(0, line.find('\t'));
+  return field.size() >= 2 && field.starts_with('"') && field.ends_with('"');
+}
+
 // Returns whether a JSON line has an expiry time in a field other than the two of `source`.
 bool HasUnusedExpiry(std::string_view line, const LoadSource& source) {
   if (source.value.empty() || line.find("\"expires_at") == std::string_view::npos) return false;
@@ -251,11 +264,8 @@ Result<bool> LoadInput::NextLine() {
   return true;
 }
 
-std::optional<CsvColumns> TsvHeaderColumns(std::string_view line) {
-  line = line.substr(0, line.find_last_not_of('\t') + 1);
-  const auto found = ColumnsByName(line, "key", "value", "\t");
-  if (!found.ok()) return std::nullopt;
-  return *found;
+bool NeedsTsvHeader(std::string_view line) {
+  return TsvHeaderColumns(line).has_value() || StartsWithQuotedField(line);
 }
 
 void LoadInput::FindTsvColumns(std::string_view line) {
@@ -264,6 +274,7 @@ void LoadInput::FindTsvColumns(std::string_view line) {
   if (line == kAmbiguousTsvHeader) return;
   columns_ = TsvHeaderColumns(line);
   if (!columns_) return;
+  has_export_header_ = line == kTsvHeader;
   blank_ = true;
   Note(
       "this line was read as a header, and only the columns key and value were loaded; use "
@@ -435,6 +446,11 @@ Status LoadInput::CheckTsvLine(std::string_view line) {
     RETURN_IF_ERROR(Doubt("this line looks like a header, but may be a record",
                           "add --format csv or --skip-lines if it is a header, or --no-header if "
                           "it is a record"));
+  }
+  if (first_line_ == first_record_line_ && !has_export_header_ && StartsWithQuotedField(line)) {
+    RETURN_IF_ERROR(
+        Doubt("the key is in quotes, which TSV stores as a part of it",
+              "use --format csv, which reads tables with quotes, or add --force to keep them"));
   }
   if (first_line_ == first_record_line_ && line.ends_with('\t')) {
     Note(

@@ -173,8 +173,8 @@ class LoadInput {
   std::string row_text_;  // all lines of the current row
 };
 
-// If the first line of a TSV file is a header, returns the positions of the key and value columns.
-// Returns nullopt if `beach load` treats the line as a record.
-std::optional<CsvColumns> TsvHeaderColumns(std::string_view line);
+// An export writes this header only above a first line that would otherwise be misread or refused.
+inline constexpr std::string_view kTsvHeader = "Key\tValue";
+bool NeedsTsvHeader(std::string_view line);
 
 }  // namespace beachdb::tools

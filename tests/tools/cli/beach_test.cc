@@ -94,11 +94,13 @@ TEST_F(BeachTest, AValueMayComeFromAFileAndADashIsADash) {
   EXPECT_EQ(Out({"put", "piped", "--from-file", "-"}, bytes), "");
   EXPECT_EQ(Out({"get", "piped", "--raw"}), bytes);
   EXPECT_EQ(Out({"put", "dash", "-"}), "");
-  const ProgramResult result = Beach({"put", "dash", "-"}, bytes);
-  EXPECT_EQ(result.exit_code, 0);
-  EXPECT_EQ(result.err,
-            "beach: note: the value is a dash; use --from-file - to read standard input\n");
   EXPECT_EQ(Out({"get", "dash"}), "-\n");
+  const ProgramResult result = Beach({"put", "piped", "-"}, bytes);
+  EXPECT_EQ(result.exit_code, 2);
+  EXPECT_THAT(result.err, testing::HasSubstr("use --from-file -"));
+  EXPECT_EQ(Out({"get", "piped", "--raw"}), bytes);
+  EXPECT_EQ(Out({"put", "piped", "-", "--force"}, bytes), "");
+  EXPECT_EQ(Out({"get", "piped"}), "-\n");
   ExpectFailure(2, "excludes", {"put", "k", "v", "--from-file", "-"});
 }
 
@@ -194,7 +196,7 @@ TEST_F(BeachTest, AFileWithAMalformedLineIsRefusedWhole) {
   ExpectFailure(2, "holds no database", {"scan"});
   ExpectFailure(2, "; 2 records before it committed", {"load", file, "--resume"});
   EXPECT_EQ(Out({"scan"}), "a  1\nb  2\n") << "those before it, and nothing behind it";
-  ExpectFailure(2, "the line may be cut short", {"load", "-", "--format", "tsv"},
+  ExpectFailure(2, "no newline, and may be cut short", {"load", "-", "--format", "tsv"},
                 "x\t1\ny\t" + std::string(4096, 'v'));
   ExpectFailure(1, "no such key: x", {"get", "x"});
   ExpectFailure(2, "standard input:1: ", {"load", "-", "--format", "jsonl"},

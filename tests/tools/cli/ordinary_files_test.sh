@@ -34,6 +34,9 @@ check "is skipped on request" "a=1" load a.tsv 'key\tvalue\na\t1\n' --skip-lines
 check "or is a record" "a=1 key=value" load a.tsv 'key\tvalue\na\t1\n' --no-header
 beach --db db delete a > /dev/null
 check "as in an export" "*row) key=value" load b.tsv "$(beach --db db export - --format tsv)\n"
+doubted "quotes in TSV" "key is in quotes" '"a"="1"' a.tsv '"a"\t"1"\n'
+check "but their export loads" '*"a"="1"' load b.tsv "$(beach --db db export - --format tsv)\n"
+doubted "quotes below a header" "key is in quotes" '"a"="1"' a.tsv '"key"\t"value"\n"a"\t"1"\n' --format tsv
 doubted "a column that is not unique" "1 record repeated a key" "a=2" a.csv 'id,v\na,1\na,2\n' --key id --value v
 check "a capitalised header in TSV" "*read as a header*row) a=1" load a.tsv 'Key\tValue\na\t1\n'
 check "swapped columns in TSV" "*read as a header* a=1 b=" load a.tsv '\nValue\tKey\r\n1\ta\r\n\tb\r\n'
