@@ -12,8 +12,7 @@
 //   6. No turn follows a seal. The leader that has proposed it begins none, and a later leader has
 //      applied it by invariant 1, unless it was replaced.
 //   7. During a hold (see write_hold.h), no turn runs commands, and no seal is proposed.
-//   8. In the root, no turn follows the settings of sharding, because the data was checked for
-//   them.
+//   8. In the root, no turn follows the settings of sharding, for which the data was checked.
 //
 // Only the sequencer's thread uses this class.
 #pragma once
