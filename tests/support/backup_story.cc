@@ -58,13 +58,11 @@ class Story {
     const std::uint64_t first = cuts == BackupCuts::kFromPrune ? made_[1].pruned : 0;
     for (std::uint64_t event = first; event <= journal.events.size(); ++event) {
       history.AdvanceTo(event);
-      for (const CutPolicy& policy : kCutPolicies) {
-        std::string wrong = Judge(history.Cut(policy, 11 + event), event);
-        ++report_.states;
-        if (wrong.empty()) continue;
-        report_.failure = "cut at event " + std::to_string(event) + " (" + policy.ToString() +
-                          "): " + std::move(wrong);
-        return report_;
+      // Few outcomes keep a new directory and lose an earlier name, so such a cut gets more seeds.
+      const bool is_new = event > 0 && journal.events[event - 1].op == DiskOp::kMakeDirectory;
+      for (std::uint64_t round = 0; round < (is_new ? 8u : 1u); ++round) {
+        report_.failure = JudgeCuts(history, event, 11 + event + 1000 * round);
+        if (!report_.failure.empty()) return report_;
       }
     }
     return report_;
@@ -106,6 +104,16 @@ class Story {
     Demand(RestoreBackup(kRepository, 3, kRestored, backup), "restore");
     restored_ = disk_.Mark();
     Demand(db->Close(), "close");
+  }
+
+  std::string JudgeCuts(DiskHistory& history, std::uint64_t event, std::uint64_t seed) {
+    for (const CutPolicy& policy : kCutPolicies) {
+      const std::string wrong = Judge(history.Cut(policy, seed), event);
+      ++report_.states;
+      if (wrong.empty()) continue;
+      return "cut at event " + std::to_string(event) + " (" + policy.ToString() + "): " + wrong;
+    }
+    return {};
   }
 
   std::string Judge(const DiskImage& image, std::uint64_t event) {

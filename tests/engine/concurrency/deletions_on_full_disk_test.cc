@@ -417,10 +417,12 @@ TEST(DeletionsOnFullDiskTest, EveryCallThatOnlyRemovesDataSucceeds) {
       for (const Removal& removal : kRemovals)
         ASSERT_TRUE(volume.db->Put(job(removal), value).ok());
       volume.Reopen();
+      std::uint64_t added = 0;
       for (const Removal& removal : kRemovals) {
         SCOPED_TRACE(removal.name);
         volume.fs.LimitSpace(0);
-        while (volume.db->Put("more", std::string(kKiB, 'm')).ok()) {
+        // The keys are new, because a compaction may free enough space to overwrite one for ever.
+        while (volume.db->Put("more" + Key(added++), std::string(kKiB, 'm')).ok()) {
         }
         EXPECT_EQ(removal.remove(*volume.db, job(removal), value).ToString(), "ok");
         volume.CrashAndReopen();

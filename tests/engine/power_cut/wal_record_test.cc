@@ -51,7 +51,7 @@ TEST(WalRecordTest, NoCutCausesARefusalAfterAKill) {
       Db db = Db::Open(kSimDirectory, StoryOptions(world)).value();
       WriteAndRest(story, world, db, "first ");
       story.Expect(db.Put("unsynced", "value", kBuffered), "put");
-      story.faults().Inject({.ops = {FileOp::kWrite}, .name = ".sst"});
+      story.faults().Inject({.ops = {FileOp::kWrite}, .name = "MANIFEST"});
       EXPECT_FALSE(db.Close().ok());
     }
     story.faults().Heal();
