@@ -7,8 +7,11 @@ remote() { beach --connect "127.0.0.1:$port" "$@"; }
 
 seq 3000 | sed 's/.*/key&\tvalue &/' > records.tsv
 echo '{"key":"tide","value":"low","expires_at":4000000001,"expires_at_ms":4000000000123}' > ends.jsonl
-# The first TTL in milliseconds starts a new memtable. It comes first, so that one table results.
+# The first TTL in milliseconds starts a new memtable. A new server has already stored its options,
+# so a write before it gives the directory two tables as well.
 cat > commands << 'END'
+put conch first
+delete conch
 load ends.jsonl
 load records.tsv
 put conch spiral --if-absent
@@ -28,7 +31,7 @@ check_same "the same answers" cat local.out == remote_repl
 check "with every millisecond" "$(cat ends.jsonl)" tail -n 1 local.out
 check "a condition that does not hold" "*conch*<exit 1>" remote put conch x --if-equals round
 check "another database" "0 records*" remote --select 1 count
-table=$(cd served && ls -- *.sst)
+table=$(cd served && printf '%s\n' *.sst | tail -n 1)
 labels() { "$@" | cut -d : -f 1; }
 for verb in "tree" "events" "why $table" "history conch" "verify --deep"; do
   # shellcheck disable=SC2086  # a command with its arguments
@@ -37,7 +40,7 @@ done
 check "explain get" "*$table*" remote explain get conch
 check "explain scan" '*"records":2,*' remote explain scan --limit 2 --json
 check "stats" '{*"wal_syncs":[1-9]*' remote stats --json
-check "compact" "compacted: 1 file*" remote compact
+check "compact" "compacted: 2 files*" remote compact
 remote export --format batches | beach --db exported load - --format batches > /dev/null
 remote checkpoint "$work/checkpoint" > /dev/null
 check "backup" "backup 1 in *" remote backup create "$work/backups"
