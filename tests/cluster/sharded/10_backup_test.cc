@@ -216,6 +216,7 @@ TEST(ShardedRestoreTest, AShardTakesNoWriteBeforeASecondNodeHasIt) {
         EXPECT_THAT(sim.Ask(0, "SET " + KeyIn(4, "new") + " 1"), HasSubstr("a second node"));
       }
       sim.Start(1);
+      EXPECT_EQ(sim.Ask(0, "SET " + KeyIn(4, "new") + " 1"), "OK") << "The write waits.";
       sim.AwaitReplicas(0, 2);
       EXPECT_EQ(sim.WritesOn(0), 21u);
       sim.WaitUntil("the marker is gone",

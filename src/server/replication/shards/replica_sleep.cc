@@ -16,7 +16,8 @@ bool NeedsTimers(const NodeContext& context) {
   constexpr std::uint64_t kMsPerDay = std::uint64_t{24} * 3600 * 1000;
   const bool is_new_day = shared.loop.ClusterMs(context.TtlNow()) / kMsPerDay >
                           shared.sequencer.applied_time_ms / kMsPerDay;
-  return is_new_day || shared.handing_over || shared.hold.state() != WriteHold::State::kOff ||
+  return is_new_day || shared.handing_over || shared.needs_second_voter ||
+         shared.hold.state() != WriteHold::State::kOff ||
          shared.wanted_time_ms > shared.sequencer.applied_time_ms ||
          !context.shard.health.damage().ok();
 }

@@ -34,6 +34,39 @@ constexpr std::uint64_t kDayMs = std::uint64_t{24} * 3600 * 1000;
 bool SetsTtl(const Change& change) { return change.expires_at_ms != 0; }
 bool Publishes(const Change& change) { return change.what == Change::What::kPublish; }
 
+// Returns whether the shard is restored, and must take no writes of clients yet (part_claim.h).
+bool LacksSecondVoter(const SharedState& shared, const Membership& members) {
+  return shared.needs_second_voter && members.voters() == 1 && members.revision < kRecoveryGap;
+}
+
+// Keeps the recent pipelines of clients out of a queue for as long as this object lives. A restored
+// shard usually gets its second voter within seconds, and then need not refuse them.
+class DelayedPipelines {
+ public:
+  DelayedPipelines(service::FairQueue& queue, std::uint64_t now) : queue_(queue) {
+    constexpr std::uint64_t kDelayNanos = 5 * kSecond;
+    service::FairQueue due;
+    while (!queue.empty()) {
+      service::PipelineRef pipeline = queue.Pop();
+      std::uint64_t& sent = pipeline->timing.sent;
+      if (sent == 0) sent = now;  // A forwarded pipeline has no time of its own.
+      const service::CommandSpec* const spec = pipeline->commands().front().spec;
+      const bool is_own = spec != nullptr && spec->has(service::kServerOnly);
+      (is_own || sent + kDelayNanos <= now ? due : delayed_).Push(std::move(pipeline));
+    }
+    queue = std::move(due);
+  }
+  DelayedPipelines(const DelayedPipelines&) = delete;
+  DelayedPipelines& operator=(const DelayedPipelines&) = delete;
+  ~DelayedPipelines() {
+    while (!delayed_.empty()) queue_.Push(delayed_.Pop());
+  }
+
+ private:
+  service::FairQueue& queue_;
+  service::FairQueue delayed_;
+};
+
 void RefuseTurn(service::Proposal& proposal, const Error& why) {
   proposal.writes.Rewind({});
   proposal.batch.Clear();
@@ -220,6 +253,8 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   std::uint64_t now_ms = std::max(shared.loop.ClusterMs(now), logged_ms());
   if (!is_held && (seal_ || applier_.state().seal)) return ProposeEnd(now_ms);
   if (applier_.state().members.sharding) return false;
+  std::optional<DelayedPipelines> delayed;
+  if (LacksSecondVoter(shared, applier_.state().members)) delayed.emplace(runnable, context_.Now());
   // The Raft loop's clock follows a step when it appends the entry.
   const std::uint64_t system_ms = shared.loop.SystemMs(now);
   const bool steps = (std::exchange(wants_step_, false) || ReadTtls() == Ttls::kNever) &&
@@ -266,8 +301,7 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
                               std::uint64_t now_ms) {
   SharedState& shared = context_.shared;
   space_.Restrict(proposal);
-  const Membership& members = applier_.state().members;
-  if (shared.needs_second_voter && members.voters() == 1 && members.revision < kRecoveryGap) {
+  if (LacksSecondVoter(shared, applier_.state().members)) {
     proposal.client_refusal = Error(
         Code::kBusy,
         fmt::format("the restored shard {} takes writes once a second node has copied it: start "
