@@ -35,6 +35,8 @@ constexpr struct {
     {"server/raft_store/spare_files.cc", "file.Sync("},  // a spare file holds no data
     {"server/raft_store/spare_files.cc", "file->Truncate("},
     {"server/raft_store/spare_files.cc", "fs.RemoveFile("},
+    // Settle syncs only the end mark, after raft_log_sync has made the records durable.
+    {"server/raft_store/log_file_writer.cc", "file_->Sync("},
     {"server/raft_store/raft_log.cc", "writer_->Sync("},  // LogFileWriter::Sync has a failpoint
     {"server/replication/raft/raft_group.cc", "log_->Sync("},    // also calls LogFileWriter::Sync
     {"server/server_base/data_directory.cc", "fs.RemoveFile("},  // the files are no longer needed
