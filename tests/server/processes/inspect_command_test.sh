@@ -60,7 +60,7 @@ check "its block is not read" '*"too large"*' api "blocks?number=$values" '.bloc
 start_beachd log --dir served
 inspect served
 check "the writer" '"pid * (beachd) *' api overview .writer
-check "an empty database" '\[\]' api keys .items
+check "an empty database" '\[\]' api "keys?db=0" .items
 beach --connect "127.0.0.1:$port" --select 3 put tide low
 check "a write that is only in the WAL" "" eventually "value?db=3&key=tide" '.value == "low"'
 check "the number of keys" '\["3",1,true\]' api databases '.databases[3] | [.db, .keys, .exact]'

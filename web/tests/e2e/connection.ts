@@ -29,13 +29,13 @@ export async function connectionTests(scenario: Scenario): Promise<void> {
   const url = await startProxy(() => server);
 
   await scenario("behind a proxy, the page survives a lost connection", async (tab) => {
-    server.send("SET before 1");
+    server.send("SET before 1"); // The nine stored options are in the memtable too.
     await tab.open(url, "tree");
-    await tab.sees("Memtables 1 entry");
+    await tab.sees("Memtables 10 entries");
     tab.expectFailedRequests(/net::ERR_|status of 503/);
     await server.kill();
     await tab.sees("Connection lost", tab.page.getByRole("alert"));
-    await tab.sees("Memtables 1 entry");
+    await tab.sees("Memtables 10 entries");
 
     server = await Server.start({}, server.directory);
     server.send("SET after 2", "BEACH.FLUSH");

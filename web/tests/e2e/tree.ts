@@ -60,7 +60,7 @@ export async function treeTests(scenario: Scenario): Promise<void> {
     await keyboard.press("ArrowDown");
     await tab.sees("Active memtable", status(tab));
     await keyboard.press("ArrowDown");
-    await tab.sees(/Table \d+ · Level 6.*user:0000 to user:0399/, status(tab));
+    await tab.sees(/Table \d+ · Level 6.*user:0000 to .*stream-idmp-maxsize/, status(tab));
     await keyboard.press("Enter");
 
     const block = tab.link(/^Block 0,/).and(tab.page.locator(":focus"));

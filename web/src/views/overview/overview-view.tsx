@@ -5,6 +5,7 @@ import { Loaded, Notice } from "../../components/states";
 import { useKeyCounts } from "../../hooks/use-key-counts";
 import type { Query } from "../../hooks/use-query";
 import { amount, bytes, compact, duration, integer, percent, sentence } from "../../lib/format";
+import { isNewDatabase } from "../../lib/new-database";
 import { href } from "../../lib/route";
 import { useSession } from "../../shell/session";
 import { ArchiveCard } from "./archive-card";
@@ -43,6 +44,7 @@ function figures(overview: Overview, session: Session): Fact[] {
 }
 
 function Health({ overview }: { overview: Overview }) {
+  const session = useSession();
   const { verdict, problems, engine } = overview;
   const others = problems.filter(({ summary }) => summary !== verdict.summary);
   return (
@@ -52,7 +54,7 @@ function Health({ overview }: { overview: Overview }) {
           <Message text={verdict.remedy} />
         </p>
       )}
-      {verdict.level === "ok" && engine?.last_seqno === 0 && (
+      {verdict.level === "ok" && engine && isNewDatabase(session, engine.last_seqno) && (
         <p>The database is empty. The charts start to move when a client writes to it.</p>
       )}
       {others.length > 0 && (
