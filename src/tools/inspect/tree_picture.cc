@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "engine/tree_stats.h"
 #include "format/file_names.h"
+#include "server_base/option_keys.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 
@@ -209,8 +210,8 @@ class Painter {
 };
 
 std::string FileJson(const TableStats& file) {
-  return JsonObject()
-      .Add("number", file.number)
+  JsonObject json;
+  json.Add("number", file.number)
       .Bytes("name", TableName(file.number))
       .Add("bytes", file.bytes)
       .Add("entries", file.entries)
@@ -218,8 +219,11 @@ std::string FileJson(const TableStats& file) {
       .Add("range_tombstones", file.range_tombstones)
       .Add("ingested", file.ingested)
       .Bytes("smallest_key", file.smallest_key)
-      .Bytes("largest_key", file.largest_key)
-      .Text();
+      .Bytes("largest_key", file.largest_key);
+  // A server's options end a table even if all keys of its clients are text, as a script may
+  // assume.
+  if (IsStoredOptionKey(file.largest_key)) json.Bytes("largest_key", EscapeBytes(file.largest_key));
+  return json.Text();
 }
 
 std::string ValueTableJson(const ValueTableStats& table) {
