@@ -145,8 +145,7 @@ TEST_P(DumpTest, EveryOptionIsTakenWithOneDashOrTwo) {
     words.front() = "-" + name;
     const ProgramResult one = RunProgram(program, words);
     EXPECT_EQ(two.exit_code, 0) << name << two.err;
-    // This MANIFEST holds only its initial snapshot.
-    EXPECT_EQ(two.out == plain, program == "manifest_dump") << name;
+    EXPECT_NE(two.out, plain) << name;
     EXPECT_EQ(one.exit_code, 0) << name << one.err;
     EXPECT_EQ(one.out, two.out) << name;
   }

@@ -28,11 +28,11 @@ TEST(OwnClockTest, TheCommandsJudgeTtlsByTheLastTimeOfThatClock) {
   const std::string path = folder.Path("db");
   const std::string saved = folder.Path("saved");
   Store(path, 1000);
-  EXPECT_EQ(RunProgram("beach", {"--db", path, "scan"}).out, "lease\theld\n");
+  EXPECT_EQ(RunProgram("beach", {"--db", path, "scan"}).out, "lease  held\n");
   EXPECT_EQ(RunProgram("beach", {"salvage", path, saved}).exit_code, 0);
   for (const std::string& directory : {path, saved}) {
     EXPECT_EQ(RunProgram("beach", {"--db", directory, "compact"}).exit_code, 0);
-    EXPECT_EQ(RunProgram("beach", {"--db", directory, "scan"}).out, "lease\theld\n");
+    EXPECT_EQ(RunProgram("beach", {"--db", directory, "scan"}).out, "lease  held\n");
   }
   EXPECT_THAT(RunProgram("beach", {"--db", path, "put", "a", "b", "--expires-in", "30"}).err,
               HasSubstr("own clock"));
