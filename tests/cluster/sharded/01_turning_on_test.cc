@@ -68,15 +68,26 @@ SHARDED_TEST(TurningOnTest, TheLeaderRefusesToHashAnIndexThatTheCallerHasMissed)
   Shard();
 }
 
-// Sends FT.CREATE `delay_ms` after the request for sharding, through another node.
+// Sends FT.CREATE `delay_ms` after the request for sharding, through another node. The delay may be
+// negative.
 class IndexDuringSharding : public ShardedCluster {
  public:
-  explicit IndexDuringSharding(std::uint64_t delay_ms) : ShardedCluster(SeedFromEnvironment(1)) {
+  explicit IndexDuringSharding(int delay_ms) : ShardedCluster(SeedFromEnvironment(1)) {
     RunChecked([&] {
       Form(3);
-      RespClient admin = BeginSplit(kRootShard, Follower());
-      Pass(delay_ms);
-      const std::string created = Ask(Leader(), "FT.CREATE shells SCHEMA t TAG");
+      constexpr const char* kCreate = "FT.CREATE shells SCHEMA t TAG";
+      const int follower = Follower();
+      RespClient client = Connect(Leader(), 120 * kSecond);
+      if (delay_ms < 0) {
+        client.Send(kCreate);
+        Pass(static_cast<std::uint64_t>(-delay_ms));
+      }
+      RespClient admin = BeginSplit(kRootShard, follower);
+      if (delay_ms >= 0) {
+        Pass(static_cast<std::uint64_t>(delay_ms));
+        client.Send(kCreate);
+      }
+      const std::string created = client.Read();
       const std::string sharded = admin.Read();
       is_created = created == "OK";
       EXPECT_THAT(is_created ? sharded : created,
@@ -89,8 +100,8 @@ class IndexDuringSharding : public ShardedCluster {
 };
 
 TEST(TurningOnTest, OfShardingAndAConcurrentIndexExactlyOneSucceeds) {
-  EXPECT_TRUE(IndexDuringSharding(0).is_created);
-  for (std::uint64_t delay_ms = 1; delay_ms <= 128; delay_ms *= 2) {
+  EXPECT_TRUE(IndexDuringSharding(-64).is_created);
+  for (const int delay_ms : {-8, -2, -1, 0, 1, 2, 4, 8, 32, 128}) {
     SCOPED_TRACE(delay_ms);
     const IndexDuringSharding run(delay_ms);
   }
