@@ -37,27 +37,16 @@ Status CheckArchiveAddress(const Settings& settings) {
   return store.ok() ? OkStatus() : InvalidArgument(store.error().message());
 }
 
-// Returns a warning for each option of the archive that is ignored or is probably a mistake.
+// Returns a warning for each option of the archive that is ignored.
 std::vector<std::string> ArchiveWarnings(const Settings& settings) {
   std::vector<std::string> warnings;
-  if (settings.archive.empty()) {
-    for (const Setting& setting : service::AllSettings()) {
-      const std::string_view name = setting.name;
-      // The backups of a sharded cluster use the key file too.
-      if (name == "archive-key-file" && settings.cluster != service::kClusterOff) continue;
-      if (name.starts_with("archive-") && setting.Get(settings) != setting.Get({}))
-        warnings.push_back(fmt::format("{} is ignored, because archive is not set", setting.name));
-    }
-    return warnings;
-  }
-  // The engine gives up whole WAL files, and each holds up to half of the write buffer.
-  const std::uint64_t needed =
-      2 * std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4);
-  if (settings.cluster == service::kClusterOff && settings.archive_buffer < needed) {
-    warnings.push_back(fmt::format(
-        "archive-buffer is {}, so the archive may get gaps although the store works: raise it to "
-        "at least {}, which is twice the write buffer",
-        FormatBytes(settings.archive_buffer), FormatBytes(needed)));
+  if (!settings.archive.empty()) return warnings;
+  for (const Setting& setting : service::AllSettings()) {
+    const std::string_view name = setting.name;
+    // The backups of a sharded cluster use the key file too.
+    if (name == "archive-key-file" && settings.cluster != service::kClusterOff) continue;
+    if (name.starts_with("archive-") && setting.Get(settings) != setting.Get({}))
+      warnings.push_back(fmt::format("{} is ignored, because archive is not set", setting.name));
   }
   return warnings;
 }
@@ -73,14 +62,7 @@ Status CheckNamesOfRedisFiles(const Settings& settings) {
 }
 
 void WarnOfIncompleteEviction(Settings& settings) {
-  constexpr std::uint64_t kPlausibleBytesMin = 1'000'000;
   const bool has_limit = settings.maxmemory != 0;
-  if (has_limit && settings.maxmemory_policy != 0 && settings.maxmemory < kPlausibleBytesMin) {
-    settings.warnings.push_back(
-        fmt::format("maxmemory is only {} bytes, so the cache keeps few keys: add a unit such as "
-                    "mb if it is missing",
-                    std::uint64_t{settings.maxmemory}));
-  }
   if (has_limit == (settings.maxmemory_policy != 0)) return;
   settings.warnings.emplace_back(
       has_limit ? "maxmemory limits nothing under the policy noeviction: set maxmemory-policy to "
