@@ -15,6 +15,9 @@ namespace {
 constexpr std::uint64_t kMeanSyncMs = 20;
 // A pause takes the time of 14 to 23 syncs, depending on the seed and the shard.
 constexpr std::uint64_t kPauseSyncsMax = 25;
+// The root first holds its commands while it checks its data and commits the settings. Each of
+// these steps waits for a tick of 100 ms.
+constexpr std::uint64_t kRootCheckMsMax = 200 + 2 * kMeanSyncMs;
 
 std::string ListSyncs(const std::vector<FileCall>& calls) {
   std::string list;
@@ -55,7 +58,9 @@ void ExpectShortPause(ShardedCluster& sim, ShardNumber shard) {
 
   const std::string syncs = ListSyncs(disk.StopRecording());
   std::printf("the longest pause was %lu ms\n", pause_ms);
-  EXPECT_LE(pause_ms, kPauseSyncsMax * kMeanSyncMs) << "the leader's node has synced:\n" << syncs;
+  EXPECT_LE(pause_ms, kPauseSyncsMax * kMeanSyncMs + (shard == kRootShard ? kRootCheckMsMax : 0))
+      << "the leader's node has synced:\n"
+      << syncs;
   for (int i = 0; i < 3; ++i) sim.machine(i).SetSyncTime(kMillisecond);
   sim.AwaitSettled();
   ExpectSampleEverywhere(sim);

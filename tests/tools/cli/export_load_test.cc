@@ -105,16 +105,20 @@ TEST_P(ExportLoadTest, ValuesLargerThanABatchOfTheStreamPass) {
   EXPECT_TRUE(Scan(copy_) == Scan(db_));
 }
 
-TEST_P(ExportLoadTest, AValueThatEndsKeepsItsEndOrItIsSaid) {
+TEST_P(ExportLoadTest, ATtlIsKeptOrItsLossNeedsForce) {
   Fill(1);
   const std::string lock = R"({"key":"lock","value":"mine","expires_at":100000000000})";
   Out(db_, {"load", "-", "--format", "jsonl"}, lock + "\n");
-  const ProgramResult result = Beach(db_, {"export", file_, "--format", format_});
+  ProgramResult result = Beach(db_, {"export", file_, "--format", format_});
+  if (format_ == "tsv") {
+    EXPECT_EQ(result.exit_code, 2);
+    result = Beach(db_, {"export", file_, "--format", format_, "--force"});
+  }
   ASSERT_EQ(result.exit_code, 0) << result.err;
   Out(copy_, {"load", file_, "--format", format_});
   const std::string copied = Out(copy_, {"scan", "--format", "jsonl", "--prefix", "lock"});
   if (format_ == "tsv") {
-    EXPECT_THAT(result.err, HasSubstr("note: the TTL of 1 record was not exported, because TSV"));
+    EXPECT_THAT(result.err, HasSubstr("warning: TSV cannot store TTLs"));
     EXPECT_EQ(copied, "{\"key\":\"lock\",\"value\":\"mine\"}\n");
   } else {
     EXPECT_EQ(result.err, "");
