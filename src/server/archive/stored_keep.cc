@@ -75,7 +75,8 @@ void StoredKeep::Save() {
     MutexLock lock(mu_);
     memory = memory_;
   }
-  if (saved_ == memory) return;
+  // A node that has not learned the value may still wait for a cluster, in an empty directory.
+  if (saved_ == memory || (cluster_ && memory.nanos == 0)) return;
   const Status written =
       kKeepFile.Write(environment_.file_system(), directory_,
                       kKeepFile.Encode({memory.flag, memory.nanos, memory.set_ms}));

@@ -212,8 +212,7 @@ BINDING_TEST(AReplacedNodeAndARollingUpgradeKeepArchiving) {
   StartCluster();
   for (int i = 0; i < 3; ++i) {
     Stop(i);
-    for (const char* file : {"/db/ARCHIVE", "/db/ARCHIVE_KEEP"})
-      ASSERT_TRUE(machine(i).file_system().RemoveFile(file).ok());
+    ASSERT_TRUE(machine(i).file_system().RemoveFile("/db/ARCHIVE").ok());
     node(i).version = cluster::kProtocolVersion;
     Start(i);
     AwaitVoters(3);

@@ -37,6 +37,20 @@ void ExpireQuickly(ArchiveSim& sim) {
   sim.settings.archive_keep = 10 * kSecond;
 }
 
+// Leaves a stopped cluster and its archive without a stored value, as release 0.5.0 does.
+void PrepareUpgrade(ArchiveSim& sim) {
+  sim.StartCluster();
+  for (int i = 0; i < 3; ++i) {
+    FileSystem& fs = sim.machine(i).file_system();
+    sim.WaitUntil("the node knows the value", [&] { return *fs.Exists("/db/ARCHIVE_KEEP"); });
+  }
+  for (int i = 0; i < 3; ++i) {
+    sim.Stop(i);
+    ASSERT_TRUE(sim.machine(i).file_system().RemoveFile("/db/ARCHIVE_KEEP").ok());
+  }
+  for (const std::string& name : sim.bucket.Names("keep/")) sim.bucket.Remove(name);
+}
+
 std::uint64_t OldestBase(ArchiveSim& sim) { return sim.Survey().at(0).bases.at(0).number; }
 
 ARCHIVE_TEST(StoredKeepTest, OnlyAChangedFlagActsLikeConfigSet) {
@@ -112,12 +126,7 @@ ARCHIVE_TEST(StoredKeepTest, AClusterShortensItsHistoryOnlyWhenAllVotersHaveTheF
 }
 
 ARCHIVE_TEST(StoredKeepTest, AnUpgradedClusterStoresTheLongestFlagOfItsVoters) {
-  StartCluster();
-  for (int i = 0; i < 3; ++i) {
-    Stop(i);
-    ASSERT_TRUE(machine(i).file_system().RemoveFile("/db/ARCHIVE_KEEP").ok());
-  }
-  for (const std::string& name : bucket.Names("keep/")) bucket.Remove(name);
+  PrepareUpgrade(*this);
   node(2).settings.archive_keep = 90 * kDayNanos;
   for (const int i : {0, 1}) Start(i);
   Pass(10'000);
@@ -127,12 +136,7 @@ ARCHIVE_TEST(StoredKeepTest, AnUpgradedClusterStoresTheLongestFlagOfItsVoters) {
 
 ARCHIVE_TEST(StoredKeepTest, NothingExpiresWhileTheFlagOfAVoterIsUnknown) {
   ExpireQuickly(*this);
-  StartCluster();
-  for (int i = 0; i < 3; ++i) {
-    Stop(i);
-    ASSERT_TRUE(machine(i).file_system().RemoveFile("/db/ARCHIVE_KEEP").ok());
-  }
-  for (const std::string& name : bucket.Names("keep/")) bucket.Remove(name);
+  PrepareUpgrade(*this);
   for (const int i : {0, 1}) Start(i);
   Pass(5000);
   WriteSteps(Leader(), 250);
