@@ -229,12 +229,12 @@ class Connection {
 
   std::uint64_t message_gaps_ = 0;  // Service::message_gaps when the subscriptions began
 
-  bool invalidations_need_space_ = false;  // true if they wait for the client to read its replies
   // The time at which invalidations stop waiting for a pipeline that reads no tracked keys.
   std::uint64_t invalidations_due_ = service::kForever;
 
   std::shared_ptr<RdbTransfer> rdb_;  // set once SYNC has started to send its file
   bool rdb_needs_space_ = false;
+  bool invalidations_need_space_ = false;  // true if they wait for the client to read its replies
 
   std::optional<std::uint64_t> logged_out_since_;
   std::uint64_t lingering_since_ = 0;
