@@ -366,7 +366,14 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   return all;
 }
 
-std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) {
+namespace {
+
+struct NodeMessages {
+  std::vector<std::string> all;
+  bool is_healthy = true;  // All messages are only advice.
+};
+
+NodeMessages DiagnoseNode(const Service& service, const Stats& stats) {
   const Shard& shard = service.shard();
   std::vector<std::string> messages = shard.health.Messages();
   for (const std::shared_ptr<Shard>& replica : ShardsOfNode(service)) {
@@ -381,7 +388,12 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     messages.push_back("a flush or compaction failed and will be retried: " +
                        stats.background_error);
   }
-  if (const auto warning = NoPasswordWarning(service)) messages.push_back(*warning);
+  std::size_t advice_count = 0;
+  const auto add = [&](std::string message, bool is_problem) {
+    messages.push_back(std::move(message));
+    if (!is_problem) ++advice_count;
+  };
+  if (const auto warning = NoPasswordWarning(service)) add(*warning, /*is_problem=*/false);
   if (shard.is_following != 0) messages.emplace_back(kUnfinishedMigration);
   if (service.memory.left() == 0)
     messages.emplace_back(
@@ -395,17 +407,25 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
   if (service.cluster != nullptr) {
     ClusterDiagnosis diagnosis =
         DiagnoseCluster(ClusterStatusOf(service), ShardingStatusOf(service).get());
-    for (std::string& problem : diagnosis.problems) messages.push_back(std::move(problem));
+    for (std::string& problem : diagnosis.problems) add(std::move(problem), !diagnosis.healthy);
   } else {
-    if (const auto spared = ReportSparedData(service)) messages.push_back(spared->text);
+    if (const auto spared = ReportSparedData(service)) add(spared->text, spared->is_problem);
     // A value that only CONFIG SET has given is no problem. StatusJson lists it elsewhere.
     const OptionMap flags = shard.stored_options.flags();
     OptionMap stored = StoredOptionsOfNode(service);
     std::erase_if(stored, [&flags](const auto& option) { return !flags.contains(option.first); });
-    if (const auto message = DescribeOverriddenFlags(stored, flags)) messages.push_back(*message);
+    if (const auto message = DescribeOverriddenFlags(stored, flags))
+      add(*message, /*is_problem=*/false);
   }
   AddArchiveMessage(shard, messages);
-  return messages;
+  const bool is_healthy = messages.size() == advice_count;
+  return {std::move(messages), is_healthy};
+}
+
+}  // namespace
+
+std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) {
+  return DiagnoseNode(service, stats).all;
 }
 
 CommandCounts CommandCountsSinceReset(const Metrics& metrics, const CommandSpec& spec) {
@@ -475,7 +495,7 @@ std::string MetricsText(Service& service) {
 std::string StatusJson(Service& service) {
   const NodeStats node = StatsOfNode(service);
   const Stats& stats = node.engine;
-  std::vector<std::string> messages = MessagesOf(service, stats);
+  auto [messages, is_healthy] = DiagnoseNode(service, stats);
   if (messages.empty()) messages.emplace_back("all is well");
   for (std::string& message : messages) message = JsonText(message);
   JsonObject metrics;
@@ -484,6 +504,7 @@ std::string StatusJson(Service& service) {
   JsonObject status;
   status.Add("ready", service.ready())
       .Raw("messages", JsonArray(messages))
+      .Add("healthy", is_healthy)
       .Add("version", Version())
       .Raw("options_differing_from_flags", DifferingOptionsJson(service))
       .Raw("figures", metrics.Text());

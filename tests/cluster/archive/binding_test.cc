@@ -85,7 +85,7 @@ BINDING_TEST(AServerWithoutItsVolumeWritesNothingAndLaterLeavesNoGap) {
     Pass(10'000);
     EXPECT_THAT(service::StatusJson(ServiceOf(0)),
                 testing::AllOf(HasSubstr(R"("messages":["the archive cannot)"),
-                               HasSubstr("mount the volume")));
+                               HasSubstr("mount the volume"), HasSubstr(R"("healthy":false)")));
     EXPECT_NE(ArchiveOf(0).oldest_unarchived_ms, 0u);
   }
   EXPECT_THAT(other.Names(), testing::IsEmpty());

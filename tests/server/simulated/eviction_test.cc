@@ -907,8 +907,10 @@ SIM_TEST(EvictionTest, SparedDataAboveTheLimitIsReportedAndDisplacesNothing) {
   EXPECT_THAT(logged, reports);
   EXPECT_THAT(Ask("INFO"), testing::AllOf(reports, Not(alarms), HasSubstr("maxmemory:200000\r"),
                                           HasSubstr("maxmemory_policy:allkeys-lfu")));
+  EXPECT_THAT(service::StatusJson(service()), HasSubstr(R"("healthy":true)"));
   fs.LimitSpace(10u << 20);
   EXPECT_THAT(Ask("INFO"), testing::AllOf(reports, alarms));
+  EXPECT_THAT(service::StatusJson(service()), HasSubstr(R"("healthy":false)"));
 
   Configure(*this, "maxmemory-databases 0");  // The remedy works.
   Pass(3 * kRoundMs);
