@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "base/random.h"
+#include "reports/metric_export.h"
 #include "tests/server/simulated/collection_checks.h"
 #include "tests/support/campaign_seeds.h"
 
