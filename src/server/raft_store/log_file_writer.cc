@@ -10,6 +10,14 @@
 #include "raft_store/raft_files.h"
 
 namespace beachdb::cluster {
+namespace {
+
+Status SyncLogFile(File& file) {
+  // FAILPOINT: raft_log_sync
+  return SyncStep("raft_log_sync", [&] { return file.Sync(); });
+}
+
+}  // namespace
 
 Result<std::unique_ptr<LogFileWriter>> LogFileWriter::Start(FileSystem& fs,
                                                             const std::string& directory,
@@ -104,8 +112,7 @@ Status LogFileWriter::Put(std::string_view bytes, const std::function<void()>& b
 Status LogFileWriter::Sync() {
   if (!std::exchange(has_shared_bytes_, false) && buffer_.empty()) return OkStatus();
   if (!buffer_.empty()) RETURN_IF_ERROR(file_->WriteAt(written_, buffer_));
-  // FAILPOINT: raft_log_sync
-  RETURN_IF_ERROR(SyncStep("raft_log_sync", [&] { return file_->Sync(); }));
+  RETURN_IF_ERROR(SyncLogFile(*file_));
   written_ += buffer_.size();
   buffer_.clear();
   // In the middle of a record, tail_.end is still the start of that record.
@@ -141,7 +148,7 @@ Status LogFileWriter::Settle(std::uint64_t synced) {
   if (is_settled()) return OkStatus();
   RETURN_IF_ERROR(WriteEndMark(0, synced));
   settled_end_ = tail_.end;
-  return file_->Sync();
+  return SyncLogFile(*file_);
 }
 
 Status LogFileWriter::Share(NodeLog::Writer& node_log) {
