@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,15 +29,24 @@ int LoseAMemberBeforeItsSeal(ShardedCluster& sim, ShardNumber shard) {
   sim.AtSeal(shard, [&sim, lost](int /*applier*/) { sim.machine(lost).Kill(); });
   // The delay leaves time between the readiness of the lost member and the seal.
   sim.DelayLink(slow, leader, 100);
-  const RespClient admin = sim.BeginSplit(shard, leader);
-  sim.WaitUntil("a member is prepared for the split", [&] {
-    return shard == kRootShard || sim.history().IsSealed(shard) ||
-           sim.ReportOf(lost, shard).value_or(cluster::ReplicaReport()).is_prepared;
-  });
+  std::optional<RespClient> admin;
+  if (shard != kRootShard) {
+    admin.emplace(sim.BeginSplit(shard, leader));
+    sim.WaitUntil("a member is prepared for the split", [&] {
+      return sim.history().IsSealed(shard) ||
+             sim.ReportOf(lost, shard).value_or(cluster::ReplicaReport()).is_prepared;
+    });
+  }
   sim.Block(leader, lost);
   // Each write alone exceeds the log's limit, because the seal may overtake all but the first.
   for (std::size_t n = 0; n < writers.size(); ++n)
     writers[n].SendBytes(RespRequest({"SET", KeyIn(8, "filler"), RandomLetters(288u << 10, n)}));
+  if (shard == kRootShard) {
+    // The root runs no further write once it is asked to split.
+    sim.WaitUntil("a write is committed",
+                  [&] { return sim.Ask(leader, "EXISTS " + KeyIn(8, "filler")) == "1"; });
+    admin.emplace(sim.BeginSplit(shard, leader));
+  }
   sim.AwaitSeal(shard);
   sim.Crash(lost);
   sim.DelayLink(slow, leader, 0);
