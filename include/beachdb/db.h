@@ -275,8 +275,8 @@ class Db {
   // kept. Other threads may read during the call and never wait for it. Existing iterators,
   // snapshots, transactions and pinned values keep their old state, and the files that it needs.
   //
-  // A write becomes visible here once it is in the WAL, which can be before it is synced. If such a
-  // write then fails, it may disappear again in a later refresh.
+  // A synced write becomes visible only once it is durable, so a call that finds one waits for a
+  // sync. A write that has failed with an I/O error may be visible, and may later disappear again.
   //
   // After an error, the handle keeps its old state, and the call can be repeated. Returns kBusy if
   // the writer kept replacing the files during every attempt to read them. Returns kInvalidArgument
