@@ -98,18 +98,19 @@ std::optional<std::vector<std::string>> Scan(const Db& db) {
   return records;
 }
 
-std::optional<std::vector<std::string>> TryReadOnly(SimDisk& disk, SimWorld& world,
-                                                    const Specimen& specimen) {
-  const std::uint64_t events = disk.event_count();
+std::optional<std::vector<std::string>> TryReadOnly(SimDisk& disk, const Specimen& specimen) {
   std::optional<std::vector<std::string>> shown;
   {
+    SimWorld world(disk, 1, SimWorld::Threads::kInline);
     auto reader = Db::OpenReadOnly("/db", OptionsIn(world));
     if (reader.ok()) {
       Use(*reader, specimen);
       shown = Scan(*reader);
     }
   }
-  CHECK(disk.event_count() == events);
+  // A reader may sync the WAL, which changes no byte.
+  for (const DiskEvent& event : disk.TakeJournal().events)
+    CHECK(event.op == DiskOp::kSyncData || event.op == DiskOp::kSyncEnd);
   return shown;
 }
 
@@ -132,8 +133,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     contents.replace(offset, bytes.size(), bytes);
   }
   disk.SetContents(path, contents);
+  SimDisk readers_disk(specimen.image);
+  readers_disk.SetContents(path, contents);
+  const auto read_only = TryReadOnly(readers_disk, specimen);
   SimWorld world(disk, 1, SimWorld::Threads::kInline);
-  const auto read_only = TryReadOnly(disk, world, specimen);
   auto db = Db::Open("/db", OptionsIn(world));
   if (!db.ok()) {
     CHECK(!db.error().message().empty());
