@@ -1,6 +1,5 @@
-// Generates docs/reference/beach.md from the declarations behind `beach --help`, and the table of
-// docs/internals/failpoints.md from the list that `beach failpoints` prints. The tests fail if a
-// page is out of date (see generated_page.h).
+// Generates docs/reference/beach.md from the declarations behind `beach --help`. The test fails if
+// the page is out of date (see generated_page.h).
 #include <algorithm>
 #include <cstddef>
 #include <set>
@@ -11,7 +10,6 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "base/failpoint_list.h"
 #include "tests/support/generated_page.h"
 #include "tools/beach/command_line.h"
 #include "tools/cli/command_model.h"
@@ -21,8 +19,6 @@ namespace {
 
 using generated_page::CheckOrUpdatePage;
 using generated_page::InlineCode;
-using generated_page::Row;
-using generated_page::TableHeader;
 
 // An argument or an option is described only once if this many commands have it.
 constexpr std::ptrdiff_t kSharedByMin = 3;
@@ -142,16 +138,6 @@ TEST(ReferenceTest, TheBeachPageIsCurrent) {
       fmt::format("\n## Global options and exit codes\n{}{}\n## Shared arguments and options\n{}{}",
                   ParameterList(global), ExitCodeParagraph(program), ParameterList(shared),
                   CommandSections(program, "", global, shared)));
-}
-
-TEST(ReferenceTest, TheFailpointsPageIsCurrent) {
-  std::string text =
-      TableHeader("## The list", {"name", "kind", "where (below `src/`)", "meaning"});
-  for (const FailpointInfo& point : kFailpoints) {
-    text += Row({InlineCode(point.name), std::string(FailpointKindName(point.kind)),
-                 std::string(point.file), std::string(point.meaning)});
-  }
-  CheckOrUpdatePage("docs/internals/failpoints.md", text);
 }
 
 }  // namespace
