@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -99,6 +100,7 @@ std::optional<std::vector<std::string>> Scan(const Db& db) {
 }
 
 std::optional<std::vector<std::string>> TryReadOnly(SimDisk& disk, const Specimen& specimen) {
+  const std::uint64_t first_event = disk.event_count();
   std::optional<std::vector<std::string>> shown;
   {
     SimWorld world(disk, 1, SimWorld::Threads::kInline);
@@ -109,7 +111,8 @@ std::optional<std::vector<std::string>> TryReadOnly(SimDisk& disk, const Specime
     }
   }
   // A reader may sync the WAL, which changes no byte.
-  for (const DiskEvent& event : disk.TakeJournal().events)
+  const DiskJournal journal = disk.TakeJournal();
+  for (const DiskEvent& event : std::span(journal.events).subspan(first_event))
     CHECK(event.op == DiskOp::kSyncData || event.op == DiskOp::kSyncEnd);
   return shown;
 }
