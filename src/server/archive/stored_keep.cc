@@ -17,8 +17,6 @@ constexpr std::string_view kKeepEntryClaim = "archive-keep-entry";
 constexpr std::string_view kKeepUnstoredClaim = "archive-keep-unstored";
 // A value that only fills a gap has this number, so that it loses against any concurrent change.
 constexpr std::uint64_t kFirstKeepNumber = 1;
-// The clocks of two nodes may differ by this much without changing the order of their changes.
-constexpr std::uint64_t kKeepClockErrorMs = 60'000;
 
 }  // namespace
 
@@ -95,10 +93,16 @@ Result<StoredKeep::Stored> StoredKeep::Read(objects::ObjectStore& store, std::ui
       newest[entry->timeline] = std::max(newest[entry->timeline], *entry);
   }
   Stored stored;
+  std::pair<std::uint64_t, std::uint64_t> latest;  // the number and the value
   for (const auto& [id, entry] : newest) {
-    if (id == timeline) stored.own = entry;
-    if (id != timeline) stored.inherited_nanos = std::max(stored.inherited_nanos, entry.nanos);
+    if (id == timeline) {
+      stored.own = entry;
+      continue;
+    }
+    stored.inherited_nanos = std::max(stored.inherited_nanos, entry.nanos);
+    latest = std::max(latest, {entry.number, entry.nanos});
   }
+  stored.latest_nanos = latest.second;
   return stored;
 }
 
@@ -135,14 +139,17 @@ bool StoredKeep::AllVotersHaveFlag(const Peers& peers) const {
 
 bool StoredKeep::Overrides(const Stored& stored) const {
   if (memory_.set_ms == 0) return false;
-  // A change that this node could not store for a while must not shorten a later one.
+  // A change that this node could not store at once must not shorten a later one. An entry that
+  // the node had already read is earlier, whichever clock has dated it.
   return !cluster_ || !stored.own || memory_.nanos >= stored.own->nanos ||
-         stored.own->number <= memory_.set_ms + kKeepClockErrorMs;
+         stored.own->number <= std::max(memory_.set_ms, entry_number_);
 }
 
 std::uint64_t StoredKeep::Resolve(const Stored& stored) const {
-  if (stored.own && !Overrides(stored)) return stored.own->nanos;
-  return memory_.nanos != 0 ? memory_.nanos : stored.inherited_nanos;
+  if (Overrides(stored)) return memory_.nanos;
+  if (stored.own) return stored.own->nanos;
+  // The directory may be an old copy, whose memory lacks the latest change.
+  return memory_.nanos != 0 ? std::max(memory_.nanos, stored.latest_nanos) : stored.inherited_nanos;
 }
 
 void StoredKeep::ApplyFlag(const Peers& peers) {

@@ -79,6 +79,7 @@ class StoredKeep {
   struct Stored {
     std::optional<KeepEntry> own;
     std::uint64_t inherited_nanos = 0;  // the longest value of the other timelines
+    std::uint64_t latest_nanos = 0;     // the one of their values that was set last
   };
   // Holds what the other members claim. The flags are those of the voters.
   struct Peers {

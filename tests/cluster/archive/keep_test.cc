@@ -4,6 +4,8 @@
 #include <string>
 
 #include "archive/names.h"
+#include "io/labelled_file.h"
+#include "server_base/data_directory.h"
 #include "tests/cluster/archive/archive_sim.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 
@@ -93,6 +95,35 @@ ARCHIVE_TEST(StoredKeepTest, AChangeDuringAnOutageSurvivesAPowerCutAndThenAResto
   ExpectKeep(*this, "90d");
 }
 
+ARCHIVE_TEST(StoredKeepTest, AnOldCopyOfTheDirectoryDoesNotUndoALongerTime) {
+  const auto restart_as_copy = [this](const std::optional<std::string>& memory) {
+    const std::uint64_t timeline = ArchiveOf(0).timeline;
+    Stop(0);
+    FileSystem& fs = machine(0).file_system();
+    ASSERT_TRUE(fs.RemoveFile("/db/TIMELINE").ok());
+    if (memory) {
+      ASSERT_TRUE(ReplaceFileDurably(fs, "/db", "ARCHIVE_KEEP", *memory).ok());
+    }
+    Start(0);
+    Pass(5000);
+    EXPECT_NE(ArchiveOf(0).timeline, timeline);
+  };
+  StartServer();
+  ExpectKeep(*this, "7d");
+  const std::optional<std::string> old_memory =
+      ReadLabelledFile(machine(0).file_system(), "/db/ARCHIVE_KEEP", "beachdb-").value();
+  ASSERT_EQ(Ask(0, "CONFIG SET archive-keep 90d"), "OK");
+  ExpectKeep(*this, "90d");
+  restart_as_copy(old_memory);
+  ExpectKeep(*this, "90d");
+
+  // A directory that has only been moved keeps a shorter time.
+  ASSERT_EQ(Ask(0, "CONFIG SET archive-keep 2d"), "OK");
+  ExpectKeep(*this, "2d");
+  restart_as_copy(std::nullopt);
+  ExpectKeep(*this, "2d");
+}
+
 ARCHIVE_TEST(StoredKeepTest, PruningReadsTheStoredValue) {
   ExpireQuickly(*this);
   StartServer();
@@ -163,11 +194,22 @@ ARCHIVE_TEST(StoredKeepTest, ADelayedChangeDoesNotShortenALaterOne) {
   StartCluster();
   without_store = {1};
   ASSERT_EQ(Ask(1, "CONFIG SET archive-keep 1d"), "OK");
-  Pass(70'000);
+  Pass(2000);
   ASSERT_EQ(Ask(2, "CONFIG SET archive-keep 90d"), "OK");
   Pass(2000);
   without_store.clear();
   ExpectKeep(*this, "90d");
+}
+
+ARCHIVE_TEST(StoredKeepTest, AChangeReplacesAKnownValueThatAFastClockHasDated) {
+  StartCluster();
+  Pass(2000);
+  const std::uint64_t tomorrow_ms = machine(1).clock().WallMicros() / 1000 + 86'400'000;
+  bucket.Put(archive::KeepName({ArchiveOf(1).timeline, tomorrow_ms, 90 * kDayNanos}), "");
+  RestartWith(*this, 1, std::nullopt);
+  ExpectKeep(*this, "90d");
+  ASSERT_EQ(Ask(1, "CONFIG SET archive-keep 1d"), "OK");
+  ExpectKeep(*this, "1d");
 }
 
 }  // namespace
