@@ -26,6 +26,9 @@ namespace beachdb::tools {
 namespace {
 
 constexpr std::string_view kAmbiguousTsvHeader = "key\tvalue";
+constexpr std::string_view kQuotedKey = "the key is in quotes, which TSV stores as a part of it";
+constexpr std::string_view kWindowsPath =
+    "a field looks like a path of Windows, but its backslash starts an escape";
 constexpr std::string_view kShortRow =
     "the row is shorter than the first line; its last columns were taken as empty";
 
@@ -264,9 +267,7 @@ Result<bool> LoadInput::NextLine() {
   return true;
 }
 
-bool NeedsTsvHeader(std::string_view line) {
-  return TsvHeaderColumns(line).has_value() || StartsWithQuotedField(line);
-}
+bool NeedsTsvHeader(std::string_view line) { return TsvHeaderColumns(line).has_value(); }
 
 void LoadInput::FindTsvColumns(std::string_view line) {
   if (source_.format != LoadFormat::kTsv || source_.hex || source_.no_header) return;
@@ -447,21 +448,29 @@ Status LoadInput::CheckTsvLine(std::string_view line) {
                           "add --format csv or --skip-lines if it is a header, or --no-header if "
                           "it is a record"));
   }
-  if (first_line_ == first_record_line_ && !has_export_header_ && StartsWithQuotedField(line)) {
-    RETURN_IF_ERROR(
-        Doubt("the key is in quotes, which TSV stores as a part of it",
-              "use --format csv, which reads tables with quotes, or add --force to keep them"));
-  }
+  if (first_line_ == first_record_line_ && StartsWithQuotedField(line)) Note(kQuotedKey);
   if (first_line_ == first_record_line_ && line.ends_with('\t')) {
     Note(
         "the first line has no value and may be a title; it was stored as a record, which "
         "--skip-lines avoids");
   }
-  if (!HasWindowsPath(line)) return OkStatus();
-  return Doubt(
-      "a field looks like a path of Windows, but its backslash starts an escape",
-      "use --format csv --no-header, which has no escapes, or add --force to read \\n, \\t "
-      "and \\r as escapes");
+  if (HasWindowsPath(line)) Note(kWindowsPath);
+  // An export may have such keys and fields, so they are refused only once the input turns out to
+  // have another form than an export.
+  const bool may_be_export = keys_ascend_ && (!columns_ || has_export_header_) &&
+                             source_.skip_lines == 0 && line_.ended && line == line_.text;
+  if (may_be_export || source_.force) return OkStatus();
+  const auto refuse = [this](std::string_view finding, std::string_view remedy) -> Status {
+    const auto seen = notes_.find(finding);
+    if (seen == notes_.end()) return OkStatus();
+    return Error(Code::kInvalidArgument,
+                 fmt::format("in line {}, {}: {}", seen->second.first_line, finding, remedy));
+  };
+  RETURN_IF_ERROR(refuse(
+      kQuotedKey, "use --format csv, which reads tables with quotes, or add --force to keep them"));
+  return refuse(kWindowsPath,
+                "use --format csv --no-header, which has no escapes, or add --force to read \\n, "
+                "\\t and \\r as escapes");
 }
 
 Status LoadInput::Doubt(std::string_view finding, std::string_view remedy) {
@@ -602,14 +611,14 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
     ASSIGN_OR_RETURN(const std::string value, FromHex(record->value));
     return AddRecordTo(batch, {key, value, std::nullopt});
   }
-  if (source_.format == LoadFormat::kTsv) RETURN_IF_ERROR(CheckTsvLine(line));
   if (HasUnusedExpiry(line, source_)) {
     RETURN_IF_ERROR(Doubt("the expiry time is ignored, because --key and --value take two fields",
                           "name the fields key and value and omit both options, or add --force to "
                           "store the key without a TTL"));
   }
   if (record->value_is_null) Note("a value of null was stored as the text null");
-  return AddRecordTo(batch, *record);
+  RETURN_IF_ERROR(AddRecordTo(batch, *record));
+  return source_.format == LoadFormat::kTsv ? CheckTsvLine(line) : OkStatus();
 }
 
 std::uint32_t LoadInput::Extend(std::uint32_t checksum) const {

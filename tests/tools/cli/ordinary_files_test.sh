@@ -34,8 +34,9 @@ check "is skipped on request" "a=1" load a.tsv 'key\tvalue\na\t1\n' --skip-lines
 check "or is a record" "a=1 key=value" load a.tsv 'key\tvalue\na\t1\n' --no-header
 beach --db db delete a > /dev/null
 check "as in an export" "*row) key=value" load b.tsv "$(beach --db db export - --format tsv)\n"
-doubted "quotes in TSV" "key is in quotes" '"a"="1"' a.tsv '"a"\t"1"\n'
-check "but their export loads" '*"a"="1"' load b.tsv "$(beach --db db export - --format tsv)\n"
+doubted "quotes in unsorted TSV" "in line 1, the key is in quotes" '"a"="1" "b"="2"' a.tsv '"b"\t"2"\n"a"\t"1"\n'
+check "their export has no header" '"a"?"1" "b"?"2"' beach --db db export - --format tsv
+check "and loads" '*"a"="1" "b"="2"' load b.tsv "$(beach --db db export - --format tsv)\n"
 doubted "quotes below a header" "key is in quotes" '"a"="1"' a.tsv '"key"\t"value"\n"a"\t"1"\n' --format tsv
 doubted "a column that is not unique" "1 record repeated a key" "a=2" a.csv 'id,v\na,1\na,2\n' --key id --value v
 check "a capitalised header in TSV" "*read as a header*row) a=1" load a.tsv 'Key\tValue\na\t1\n'
@@ -64,7 +65,10 @@ check "a title in TSV" "*may be a title*" load a.tsv 'Report\t\na\t1\n'
 check "empty last columns in TSV" "a=1 b=" load a.tsv 'a\t1\t\nb\t\t\n'
 doubted "an ignored TTL" "expiry time is ignored" "a=1" a.jsonl '{"k":"a","v":"1","expires_at":5}\n' --key k --value v
 check "no TTL to ignore" "a=1" load a.jsonl '{"k":"a","v":"1","expires_at":null}\n' --key k --value v
-doubted "a Windows path in TSV" "path of Windows" 'a=C:?new' a.tsv 'a\tC:\\new\n'
+doubted "a Windows path in TSV" "path of Windows" 'a=C:?new' a.tsv 'a\tC:\\new\r\n'
+beach --db db export path.tsv > /dev/null
+check "but its export loads" '*loaded 1 record*' beach --db db load path.tsv
+check "also below the header of an export" '* key=value l=C:?new' load a.tsv 'Key\tValue\nkey\tvalue\nl\tC:\\new\n'
 check "an escaped path, and a line that ends with a colon" 'a=C:??new b=to:?nAda' load a.tsv 'a\tC:\\\\new\nb\tto:\\nAda\n'
 check "JSON values" 'a=12345678901234567890123.50 b={"x": \["}",null]} c=text' load a.ndjson \
   '{"value": 12345678901234567890123.50 ,"key":"a"}\n{"key":"b","value":{"x": ["}",null]}}\n{"key":"c","value":"text"}\n'
