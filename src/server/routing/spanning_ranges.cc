@@ -267,6 +267,7 @@ NewSpanning NewSpanningOpen(const SpanningContext& context) {
 }
 
 NewSpanning NewSpanningNext(const SpanningContext& context) {
+  if (ArgumentsOf(context).size() > 3) return SyntaxError();  // KEEP serves only REUSE.
   RETURN_IF_ERROR(ParseIntegerArgument(ArgumentsOf(context)[1]));
   ASSIGN_OR_RETURN(const std::int64_t limit, ParsePageSize(ArgumentsOf(context)[2]));
   ASSIGN_OR_RETURN(std::unique_ptr<TakenScan> taken, TakenScan::Of(context));

@@ -20,6 +20,7 @@
 #include "tools/beach/export_receipts.h"
 #include "tools/beach/export_records.h"
 #include "tools/beach/indexes.h"
+#include "tools/beach/server_snapshot.h"
 #include "tools/cli/consent.h"
 #include "tools/cli/progress.h"
 #include "types/snapshot_records.h"
@@ -112,30 +113,78 @@ Status ExportIndexes(const Common& common, DatabaseUse& db, RecordExporter& expo
   return OkStatus();
 }
 
-// Writes the keys of a server's databases 1 to 15 as its directory stores them, which is with the
+// Writes the keys of one of a server's databases as its directory stores them, which is with the
 // prefix of their database. As in a directory, `range` applies to the keys with that prefix.
-Status ExportOtherDatabases(const Common& common, const service::KeyRange& range,
-                            RecordExporter& exporter) {
-  if (!range.to.empty() && range.to <= service::PrefixOf(1, "")) return OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<int> databases,
-                   DatabasesWithKeys(*common.remote)
-                       .WithContext("cannot list the databases (--select N exports only one): "));
-  for (const int database : databases) {
-    const std::string_view prefix = service::PrefixOf(database, "");
-    service::KeyRange part = service::KeyRange::OfPrefix(prefix);
-    part.NarrowTo(range);
-    if (database == 0 || part.from >= part.to) continue;
+// Without `snapshot`, it reads the present state.
+Status ExportDatabase(const Common& common, int database, const service::KeyRange& range,
+                      ServerSnapshot* snapshot, RecordExporter& exporter) {
+  const std::string_view prefix = database == 0 ? "" : service::PrefixOf(database, "");
+  service::KeyRange part = service::KeyRange::OfPrefix(prefix);
+  part.NarrowTo(range);
+  if (!part.to.empty() && part.from >= part.to) return OkStatus();
+  ClientScanOptions options{.lower = std::string_view(part.from).substr(prefix.size())};
+  if (part.to.starts_with(prefix)) options.upper = std::string_view(part.to).substr(prefix.size());
+  rdb_keys::ScanConnection* connection = common.remote;
+  std::unique_ptr<Remote> own;
+  if (snapshot != nullptr) {
+    snapshot->Select(database);
+    connection = snapshot;
+  } else if (database != 0) {
     // A connection returns to its first database when it reconnects, so SELECT is not enough.
     Common selected = common;
     selected.client.database = database;
-    ASSIGN_OR_RETURN(const std::unique_ptr<Remote> connection, Remote::Connect(selected));
-    IteratorOptions options;
-    options.lower = std::string_view(part.from).substr(prefix.size());
-    if (part.to.starts_with(prefix))
-      options.upper = std::string_view(part.to).substr(prefix.size());
-    Records it = DatabaseUse(connection.get()).Walk(options);
-    RETURN_IF_ERROR(exporter.AddAll(it, prefix));
+    ASSIGN_OR_RETURN(own, Remote::Connect(selected));
+    connection = own.get();
   }
+  Records it(std::make_unique<rdb_keys::RemoteScan>(*connection, options));
+  return exporter.AddAll(it, prefix);
+}
+
+// Returns the databases after 0 that an export must read. At a snapshot, these include the ones
+// that are empty by now.
+Result<std::vector<int>> OtherDatabases(Remote& server, bool has_snapshot) {
+  std::vector<int> databases;
+  const Client::Words requests[] = {{"SELECT", "1"}, {"SELECT", "0"}};
+  const std::vector<Answer> answers = server.Pipeline(requests);
+  RETURN_IF_ERROR(answers[1].status);
+  if (const Status& selected = answers[0].status; !selected.ok()) {
+    // With redis-cluster-mode, the server has only database 0.
+    if (selected.error().code() == Code::kInvalidArgument &&
+        selected.error().message().find("NOPERM") == std::string::npos)
+      return databases;
+    return selected.error();
+  }
+  if (!has_snapshot) {
+    ASSIGN_OR_RETURN(databases, DatabasesWithKeys(server));
+    std::erase(databases, 0);
+    return databases;
+  }
+  for (int database = 1; database < service::kDatabases; ++database) databases.push_back(database);
+  return databases;
+}
+
+// Writes the keys in `range` of a server's databases from `first` on, which is 0 or 1.
+Status ExportDatabases(const Common& common, int first, const service::KeyRange& range,
+                       RecordExporter& exporter) {
+  if (!range.to.empty() && range.to <= service::PrefixOf(1, ""))
+    return first == 0 ? ExportDatabase(common, 0, range, nullptr, exporter) : OkStatus();
+  ASSIGN_OR_RETURN(const bool is_sharded, common.remote->IsSharded());
+  std::unique_ptr<ServerSnapshot> snapshot;
+  if (!is_sharded) {
+    ASSIGN_OR_RETURN(
+        snapshot, ServerSnapshot::Take(*common.remote, first == 0 ? range : service::KeyRange()));
+  }
+  ASSIGN_OR_RETURN(std::vector<int> databases,
+                   OtherDatabases(*common.remote, snapshot != nullptr)
+                       .WithContext("cannot list the databases (--select N exports only one): "));
+  if (!is_sharded && snapshot == nullptr && !databases.empty()) {
+    Say("beach",
+        "note: this server reads each database at its own time; upgrade it, or use --format rdb, "
+        "for the state of one instant");
+  }
+  if (first == 0) databases.insert(databases.begin(), 0);
+  for (const int database : databases)
+    RETURN_IF_ERROR(ExportDatabase(common, database, range, snapshot.get(), exporter));
   return OkStatus();
 }
 
@@ -148,15 +197,14 @@ Status ExportContents(const Common& common, DatabaseUse& db, const IteratorOptio
       options.lower.starts_with(kServerPrefix) || options.prefix.starts_with(kServerPrefix);
   const bool is_whole_server = common.remote != nullptr && !common.has_select;
   RETURN_IF_ERROR(exporter.Begin());
-  if (!is_whole_server || !is_reserved) {
+  if (is_whole_server) {
+    RETURN_IF_ERROR(ExportDatabases(common, is_reserved ? 1 : 0, RangeOfExport(options), exporter));
+    if (is_whole) RETURN_IF_ERROR(ExportFunctions(*common.remote, exporter, consent));
+  } else {
     // The scripts and functions sort after all keys, but they belong to no range of keys.
     Records it = db.Walk(options, ScanOrder::kForward,
                          is_whole || is_reserved ? ServerRecords::kScripts : ServerRecords::kNone);
     RETURN_IF_ERROR(exporter.AddAll(it, ""));
-  }
-  if (is_whole_server) {
-    RETURN_IF_ERROR(ExportOtherDatabases(common, RangeOfExport(options), exporter));
-    if (is_whole) RETURN_IF_ERROR(ExportFunctions(*common.remote, exporter, consent));
   }
   if (is_whole) RETURN_IF_ERROR(ExportIndexes(common, db, exporter, consent));
   RETURN_IF_ERROR(exporter.Finish());

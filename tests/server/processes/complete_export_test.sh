@@ -21,6 +21,24 @@ check "CSV cannot" "*database 1 has keys*--select*<exit 2>" remote export all.cs
 check "--select 0 chooses one" "key,value conch,0 whelk,0" remote --select 0 export --format csv
 check "--select 15 too" "conch?15 whelk?15" remote --select 15 export --format tsv
 
+# The export waits within database 0 while its reader does not empty the pipe.
+seq 100000 | sed 's/$/\tx/' | remote --select 0 load - --format tsv > /dev/null
+ask SET zebra moves
+beach --db served export --format jsonl > before.jsonl
+move_during_export() {
+  remote export --format jsonl | {
+    IFS= read -r first
+    ask MOVE zebra 7
+    ask -n 15 FLUSHDB
+    printf '%s\n' "$first"
+    cat
+  }
+}
+move_during_export > during.jsonl
+check "an export has one state of all databases" "" cmp before.jsonl during.jsonl
+ask FLUSHALL
+for database in 0 1 15; do ask -n $database MSET conch "$database" whelk "$database"; done
+
 ask SET lease mine EX 100000
 for format in tsv csv; do refused "a TTL in $format" "cannot store TTLs" "a.$format" remote --select 0 export; done
 ask DEL lease
@@ -53,6 +71,11 @@ done
 ask -n 1 FT.ALTER docs SCHEMA ADD size NUMERIC
 check "a load that cannot create an index fails" "*'docs'*was not created*--force*<exit 2>" remote load all.jsonl
 check "unless it is forced" "*warning: *was not created*loaded*" remote load all.jsonl --force
+
+stop_beachd TERM
+printf 'user default on nopass ~* &* +@all -select\n' > confined.acl
+start_beachd confined.log --dir confined --aclfile confined.acl
+check "a user who cannot read the other databases is told so" "*--select N*NOPERM*<exit 2>" remote export --format tsv
 
 printf '\xff\xffmine\t1\n' | beach --db embedded load - --format tsv > /dev/null
 refused "a reserved key in RDB" "belong to no database" a.rdb beach --db embedded export

@@ -134,6 +134,16 @@ SIM_TEST(RangesTest, AnOpenScanKeepsItsSnapshotAndDatabaseButSkipsExpiredKeys) {
   EXPECT_EQ(client.Ask("BEACH.NEXT 1 9"), R"([["a" "1" 0] ["c" "3" 0]])");
 }
 
+SIM_TEST(RangesTest, AReusedScanReadsAnotherDatabaseAtTheSameSnapshot) {
+  RespClient client = ConnectAfter(*this, "MSET a 1 b 2\nMOVE b 1\nBEACH.OPEN '' ''\nMOVE a 1");
+  EXPECT_EQ(client.Ask("BEACH.NEXT 1 9 KEEP\nBEACH.NEXT 1 9 KEEP"), R"([["a" "1" 0]], [])");
+  EXPECT_EQ(client.Ask("BEACH.OPEN x y REUSE 1\nBEACH.NEXT 1 9 KEEP"), "1, []");
+  EXPECT_EQ(client.Ask("SELECT 1\nBEACH.OPEN '' '' REUSE 1\nBEACH.NEXT 1 9"),
+            R"(OK, 1, [["b" "2" 0]])");
+  EXPECT_EQ(AskBrief(client, "BEACH.NEXT 1 9 STAY\nBEACH.NEXT 1 9\nBEACH.OPEN a b REUSE 1"),
+            "-ERR, [], -ERR");
+}
+
 SIM_TEST(RangesTest, FetchingAPageRenewsOnlyItsOwnScan) {
   settings.scan_timeout = 3 * service::kSecond;
   RespClient client =

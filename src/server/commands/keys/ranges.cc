@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/strings.h"
 #include "base/try.h"
@@ -101,9 +102,33 @@ Status DelRange(Call& call) {
   return call.DeleteRange(call.command.database, query.range);
 }
 
+// Points an open scan at another range of the selected database, and keeps its snapshot.
+Status ReuseScan(Call& call, const RangeQuery& query) {
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(4));
+  std::unique_ptr<OpenScans::Scan> scan = call.pipeline.client.scans->TakeOut(number);
+  if (scan == nullptr) return NoSuchScan();
+  scan->database = call.command.database;
+  scan->rest = query.range;
+  scan->order = query.order;
+  scan->exhausted = false;
+  scan->used = call.service.clock.MonotonicNanos();
+  scan->charge.Set(0);
+  Status charged = scan->charge.Grow(scan->bytes());
+  if (!charged.ok()) {
+    call.pipeline.client.scans->Close(number);
+    return charged;
+  }
+  call.pipeline.client.scans->PutBack(number, std::move(scan));
+  return call.ReplyInteger(number);
+}
+
 Status OpenScan(Call& call) {
-  ASSIGN_OR_RETURN(const RangeQuery query, ParseRangeQuery(call.args, 1, call.user()));
+  const bool reuses = call.args.size() > 4 && call.Is(3, "reuse");
+  std::vector<std::string_view> args(call.args.begin(), call.args.end());
+  if (reuses) args.erase(args.begin() + 3, args.begin() + 5);
+  ASSIGN_OR_RETURN(const RangeQuery query, ParseRangeQuery(args, 1, call.user()));
   if (query.limit != INT64_MAX) return SyntaxError();
+  if (reuses) return ReuseScan(call, query);
   std::unique_ptr<OpenScans::Scan> scan(new OpenScans::Scan{
       call.db(), call.db()->GetSnapshot(), call.command.database, query.range, query.order,
       Charge(call.service.memory, call.pipeline.charge().owner(),
@@ -127,6 +152,7 @@ class ReadPage final : public KeyScan {
         number_(number),
         scan_(std::move(scan)),
         limit_(limit),
+        keeps_scan_(call.Is(3, "keep")),
         mark_(call.reply.mark()),
         enough_(mark_ + OpenScans::PageBytesMax(call.service.settings)) {}
   ReadPage(const ReadPage&) = delete;
@@ -159,7 +185,7 @@ class ReadPage final : public KeyScan {
     KeyRange& rest = scan_->rest;
     RETURN_IF_ERROR(call.user().Check(Right::kRead, rest));
     call.reply.EncloseSince(mark_, count_);
-    if (count_ == 0 || call.reply_unwanted()) return OkStatus();
+    if ((count_ == 0 && !keeps_scan_) || call.reply_unwanted()) return OkStatus();
     if (!scan_->exhausted && scan_->order == ScanOrder::kForward) rest.from = last_ + '\0';
     if (!scan_->exhausted && scan_->order == ScanOrder::kReverse) rest.to = last_;
     scan_->charge.Set(scan_->bytes());
@@ -172,6 +198,7 @@ class ReadPage final : public KeyScan {
   const std::int64_t number_;
   std::unique_ptr<OpenScans::Scan> scan_;
   const std::int64_t limit_;
+  const bool keeps_scan_;  // An empty page does not close the scan.
   const std::size_t mark_;
   const std::size_t enough_;
   std::int64_t count_ = 0;
@@ -179,6 +206,8 @@ class ReadPage final : public KeyScan {
 };
 
 Status NextPage(Call& call) {
+  const bool keeps_scan = call.Is(3, "keep");
+  if (call.args.size() != (keeps_scan ? 4 : 3)) return SyntaxError();
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   ASSIGN_OR_RETURN(const std::int64_t limit, ParsePageSize(call.args[2]));
   std::unique_ptr<OpenScans::Scan> scan = call.pipeline.client.scans->TakeOut(number);
@@ -186,7 +215,12 @@ Status NextPage(Call& call) {
   const Status allowed = call.user().Check(Right::kRead, scan->rest);
   if (allowed.ok() && !scan->exhausted)
     return call.RunInSlices(std::make_unique<ReadPage>(call, number, std::move(scan), limit));
-  call.pipeline.client.scans->Close(number);
+  if (allowed.ok() && keeps_scan) {
+    scan->used = call.service.clock.MonotonicNanos();
+    call.pipeline.client.scans->PutBack(number, std::move(scan));
+  } else {
+    call.pipeline.client.scans->Close(number);
+  }
   call.reply.Array(0);
   return allowed;
 }
@@ -252,8 +286,8 @@ std::span<const CommandRow> RangeCommands() {
       {{"beach.range", -3, kScan, kNoKey, Range<ReadRange::Answer::kRecords>, "from to [PREFIX prefix] [REV] [LIMIT count]"}, {"beach", kDocReads, "Returns the keys and values of a range from one snapshot.", kRecordsCost}},
       {{"beach.count", -1, kScan, kNoKey, Range<ReadRange::Answer::kCount>, "[from to [PREFIX prefix] [LIMIT count]]"}, {"beach", kDocReads, "Counts the keys of a range exactly.", kRecordsCost}},
       {{"beach.delrange", -3, kWrite, kNoKey, DelRange, "from to [PREFIX prefix]"}, {"beach", kDocWrites | kDocDangerous, "Deletes a range of keys with one write.", kRangeDeleteCost}},
-      {{"beach.open", -3, kScan, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"}, {"beach", kDocReads, "Opens a scan of a range on a snapshot.", "O(1)"}},
-      {{"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext}, {"beach", kDocReads, "Returns the next page of an open scan.", kRecordsCost}},
+      {{"beach.open", -3, kScan, kNoKey, OpenScan, "from to [REUSE scan] [PREFIX prefix] [REV]"}, {"beach", kDocReads, "Opens a scan of a range on a snapshot.", "O(1)"}},
+      {{"beach.next", -3, kScan, kNoKey, NextPage, "scan count [KEEP]", kNoFlags, Special::kScanNext}, {"beach", kDocReads, "Returns the next page of an open scan.", kRecordsCost}},
       {{"beach.close", 2, kScan, kNoKey, CloseScan, "scan"}, {"beach", kDocFast, "Closes an open scan.", "O(1)"}},
       {{"beach.page", -2, kScan, kNoKey, ReadPageOfShard, "form [argument ...]", kNotInScripts}, {"beach", kDocReads, "Reads one shard's part of a scan. Only the nodes of a sharded cluster can send it.", kRecordsCost}},
       {{"beach.stored", -2, kScan, kNoKey, ReadStored, "scan key [from to count] | SCRIPTS | LIBRARIES | RECEIPTS"}, {"beach", kDocReads, "Returns the stored records of a collection at the snapshot of an open scan.", kRecordsCost}},
