@@ -3,15 +3,18 @@
 #include <cstddef>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
+#include "rdb_keys/index_definition.h"
 #include "service/keyspace.h"
 #include "service/settings.h"
 #include "types/packed_size.h"
+#include "undo/indexed_size.h"
 
 namespace beachdb::undo {
 namespace {
@@ -28,6 +31,13 @@ Result<std::int64_t> AskForCacheSize(LiveServer& server) {
   return *size;
 }
 
+Result<search::Index> IndexFromWords(int database, const std::string& name,
+                                     const std::vector<std::string>& words) {
+  const std::vector<std::string_view> arguments(words.begin(), words.end());
+  ASSIGN_OR_RETURN(search::Schema schema, search::Schema::Parse(arguments));
+  return search::Index{database, name, 1, std::move(schema)};
+}
+
 }  // namespace
 
 Result<CacheSpace> CacheSpace::Ask(LiveServer& server) {
@@ -41,6 +51,7 @@ Result<CacheSpace> CacheSpace::Ask(LiveServer& server) {
     RETURN_IF_ERROR(setting->Set(settings, options.items[i + 1].bytes.value_or("")));
   }
   CacheSpace space;
+  space.server_ = &server;
   space.options_ = service::EvictionOptions::Of(settings);
   if (!space.options_.is_on()) return space;
   ASSIGN_OR_RETURN(const std::int64_t used_bytes, AskForCacheSize(server));
@@ -48,8 +59,24 @@ Result<CacheSpace> CacheSpace::Ask(LiveServer& server) {
   return space;
 }
 
+Result<const std::vector<search::Index>*> CacheSpace::IndexesOf(int database) {
+  if (const auto known = indexes_.find(database); known != indexes_.end()) return &known->second;
+  ASSIGN_OR_RETURN(auto* const connection, server_->ConnectionTo(database));
+  ASSIGN_OR_RETURN(
+      const auto definitions,
+      rdb_keys::AskForIndexDefinitions(
+          [&](const Client::Words& words) { return connection->Call(words); }, database));
+  std::vector<search::Index> indexes;
+  for (const auto& definition : definitions.value_or(rdb_keys::IndexDefinitions())) {
+    ASSIGN_OR_RETURN(search::Index index,
+                     IndexFromWords(database, definition.name, definition.arguments));
+    indexes.push_back(std::move(index));
+  }
+  return &(indexes_[database] = std::move(indexes));
+}
+
 Result<std::int64_t> CacheSpace::CountedBytes(const KeyChange& change,
-                                              const types::Contents& value) const {
+                                              const types::Contents& value) {
   const bool is_string = value.type == types::Type::kString;
   std::optional<std::string> start;  // is long enough to tell a string from an integer
   std::uint64_t bytes = 0;
@@ -63,16 +90,63 @@ Result<std::int64_t> CacheSpace::CountedBytes(const KeyChange& change,
   if (!start || options_.TreatmentOf({key, *start, value.expires_at_ms, !is_string}) !=
                     service::KeyTreatment::kEvictable)
     return std::int64_t{0};
+  if (value.type == types::Type::kHash || value.type == types::Type::kJson) {
+    ASSIGN_OR_RETURN(const auto* const indexes, IndexesOf(change.database));
+    for (const search::Index& index : *indexes) {
+      ASSIGN_OR_RETURN(const std::uint64_t in_index, PredictIndexedSize(index, change.key, value));
+      bytes += in_index;
+    }
+  }
   return static_cast<std::int64_t>(service::CachedSize(key, bytes));
+}
+
+Result<std::int64_t> CacheSpace::MeasureIndex(const search::Index& index) {
+  ASSIGN_OR_RETURN(auto* const connection, server_->ConnectionTo(index.database));
+  std::uint64_t bytes = 0;
+  for (const std::string& prefix : index.schema.DisjointPrefixes()) {
+    rdb_keys::RemoteScan scan(*connection, {.prefix = prefix});
+    for (; scan.Valid(); scan.Next()) {
+      const rdb_keys::RemoteScan::Item& item = scan.item();
+      const std::string key = service::StoredKey(index.database, item.key);
+      const types::Record record{key, item.value, item.expires_at_ms, item.is_metadata};
+      if (!item.is_metadata || options_.TreatmentOf(record) != service::KeyTreatment::kEvictable)
+        continue;
+      ASSIGN_OR_RETURN(const types::Contents contents, types::ContentsOf(scan, record));
+      const Result<std::uint64_t> in_index = PredictIndexedSize(index, item.key, contents);
+      // A conflict means that the document has expired meanwhile.
+      if (!in_index.ok() && in_index.error().code() != Code::kConflict) return in_index.error();
+      if (in_index.ok()) bytes += *in_index;
+    }
+    RETURN_IF_ERROR(scan.status());
+  }
+  return static_cast<std::int64_t>(bytes);
+}
+
+bool CacheSpace::TakeBytes(std::int64_t bytes) {
+  if (bytes > 0 && bytes > free_bytes_) return false;
+  free_bytes_ -= bytes;
+  return true;
 }
 
 Result<bool> CacheSpace::Take(const KeyChange& change, const types::Contents& value) {
   if (!options_.is_on()) return true;
   ASSIGN_OR_RETURN(const std::int64_t added, CountedBytes(change, value));
   ASSIGN_OR_RETURN(const std::int64_t removed, CountedBytes(change, change.after));
-  if (added > removed && added - removed > free_bytes_) return false;
-  free_bytes_ -= added - removed;
-  return true;
+  return TakeBytes(added - removed);
+}
+
+Result<bool> CacheSpace::TakeIndex(const Definition& definition) {
+  if (!options_.is_on()) return true;
+  ASSIGN_OR_RETURN(const search::Index wanted,
+                   IndexFromWords(definition.database, definition.name, definition.words));
+  ASSIGN_OR_RETURN(std::int64_t added, MeasureIndex(wanted));
+  ASSIGN_OR_RETURN(const auto* const indexes, IndexesOf(definition.database));
+  for (const search::Index& index : *indexes) {
+    if (index.name != wanted.name) continue;
+    ASSIGN_OR_RETURN(const std::int64_t removed, MeasureIndex(index));
+    added -= removed;
+  }
+  return TakeBytes(added);
 }
 
 std::string CacheSpace::Refusal() const {

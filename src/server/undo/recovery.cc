@@ -202,12 +202,27 @@ class Recovery {
         continue;
       RETURN_IF_ERROR(CatchUp(nullptr));
       ASSIGN_OR_RETURN(const auto verdict, later_.Judge(change.before.StoredKey(), {}));
-      ASSIGN_OR_RETURN(
-          const KeyResult result,
-          RecoverDefinition(server_, change, verdict.written_ms.has_value(), request_.is_dry_run));
+      ASSIGN_OR_RETURN(const KeyResult result,
+                       RecoverIfItFits(change, verdict.written_ms.has_value()));
       observer_.on_definition(change.before, result);
     }
     return OkStatus();
+  }
+
+  // The records of an index count towards maxmemory with their documents.
+  Result<KeyResult> RecoverIfItFits(const DefinitionChange& change, bool is_written_later) {
+    if (change.before.kind == Definition::Kind::kIndex && cache_.has_limit()) {
+      ASSIGN_OR_RETURN(const KeyResult planned,
+                       RecoverDefinition(server_, change, is_written_later, /*is_dry_run=*/true));
+      if (!planned.is_write()) return planned;
+      bool fits = false;
+      RETURN_IF_ERROR(server_.Retry([&]() -> Status {
+        ASSIGN_OR_RETURN(fits, cache_.TakeIndex(change.before));
+        return OkStatus();
+      }));
+      if (!fits) return KeyResult{KeyOutcome::kFailed, cache_.Refusal()};
+    }
+    return RecoverDefinition(server_, change, is_written_later, request_.is_dry_run);
   }
 
   // ---- one key ----------------------------------------------------------------------------------

@@ -304,6 +304,40 @@ HISTORY_TEST(RecoveryTest, KeysThatEvictionSparesNeedNoSpaceInTheCache) {
   EXPECT_EQ(accident.Undo(), "jobs restored, page failed, text failed");
 }
 
+// Stores two documents of 150 kB, whose index records take more than 400 kB each.
+void StoreIndexedDocuments(HistorySim& sim) {
+  std::string words;
+  for (int word = 10'000; word < 35'000; ++word) words += fmt::format("{} ", word);
+  ASSERT_EQ(sim.Ask(0, "FT.CREATE words SCHEMA text TEXT"), "OK");
+  for (const char* key : {"a", "b"}) sim.Connect(0).AskWords({"HSET", key, "text", words});
+}
+
+constexpr const char* kSmallCache =
+    "CONFIG SET maxmemory-databases 0 maxmemory 900kb maxmemory-policy allkeys-lru";
+
+HISTORY_TEST(RecoveryTest, ADocumentNeedsSpaceForItsIndexRecords) {
+  StartServer();
+  StoreIndexedDocuments(*this);
+  Accident accident(*this, "DEL a b");
+  ASSERT_EQ(Ask(0, kSmallCache), "OK");
+  EXPECT_EQ(accident.Undo(), "a restored, b failed");
+  Pass(5000);
+  EXPECT_EQ(Ask(0, "EXISTS a"), "1");
+}
+
+HISTORY_TEST(RecoveryTest, AnIndexNeedsSpaceForItsRecords) {
+  StartServer();
+  StoreIndexedDocuments(*this);
+  Accident accident(*this, "FT.DROPINDEX words DD");
+  ASSERT_EQ(Ask(0, kSmallCache), "OK");
+  EXPECT_EQ(accident.Undo(), "a restored, b restored, words failed");
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 1500kb"), "OK");
+  Pass(5000);
+  EXPECT_EQ(accident.Undo(), "a done, b done, words restored");
+  Pass(5000);
+  EXPECT_EQ(Ask(0, "EXISTS a b"), "2");
+}
+
 std::string LoadLibrary(const std::string& name, int result) {
   return fmt::format(
       R"x(FUNCTION LOAD REPLACE "#!lua name={0}\nredis.register_function('{0}', function() return {1} end)")x",
