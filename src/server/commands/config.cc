@@ -90,6 +90,23 @@ Status ConfigGet(Call& call) {
   return OkStatus();
 }
 
+// Returns whether the option belongs to this node, because its cluster cannot store it yet.
+bool IsStoredAfterUpgrade(const Call& call, const Setting& setting) {
+  return call.service.cluster != nullptr && !call.in_turn() &&
+         std::string_view(setting.name).starts_with("stream-idmp") &&
+         call.service.cluster->status()->version < cluster::kStoredFlagsVersion;
+}
+
+// Changes an option as if it were this node's flag, so that the cluster stores the value later.
+void ChangeOwnFlag(const Call& call, const Setting& setting, const std::string& value) {
+  call.AfterCommit([&options = call.service.shard().stored_options, &setting, value] {
+    OptionMap flags = options.flags();
+    flags[setting.name] = value;
+    options.SetFlags(std::move(flags));
+    options.Merge(StoredOptions::Source::kNode, {{setting.name, value}});
+  });
+}
+
 // Gives the option the value that it has in `next`, until the command is rolled back.
 void ChangeOption(const Call& call, const Setting& setting, const Settings& next) {
   ArchiveView* const archive = call.service.shard().archive;
@@ -98,6 +115,7 @@ void ChangeOption(const Call& call, const Setting& setting, const Settings& next
         [archive, nanos = std::uint64_t{next.archive_keep}] { archive->SetKeep(nanos); });
   if (!IsStoredOption(setting))
     return call.SetFlag(call.service.settings.*setting.number, next.*setting.number);
+  if (!call.in_turn()) return ChangeOwnFlag(call, setting, setting.Get(next));
   ApplyOptionRecord(call, KeyOfStoredOption(setting.name), setting.Get(next));
 }
 
@@ -191,7 +209,7 @@ class ConfigChange {
   }
 
   Status NoteChanged(const Setting& setting) {
-    if (IsStoredOption(setting))
+    if (IsStoredOption(setting) && !IsStoredAfterUpgrade(call_, setting))
       RETURN_IF_ERROR(WriteStoredOption(call_, setting, setting.Get(next_)));
     changed_.push_back(&setting);
     return OkStatus();

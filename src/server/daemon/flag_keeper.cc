@@ -46,9 +46,14 @@ bool AddFlagsOfVoters(const cluster::ClusterStatus& status, bool is_sharded,
   return is_member && status.applied_index != 0;
 }
 
-std::vector<service::OptionValue> OptionListOf(const service::OptionMap& options) {
+// Returns the values of the options without a record. Until the cluster may store the stream-idmp
+// options, each node has its own.
+std::vector<service::OptionValue> UnstoredValues(const service::FlagSituation& situation,
+                                                 bool may_store) {
+  const service::OptionMap own = service::SafestOptions({situation.flags});
   std::vector<service::OptionValue> list;
-  for (const auto& [name, value] : options) list.push_back({name, value});
+  for (const auto& [name, value] : service::SafestOptions(situation.voters))
+    list.push_back({name, !may_store && name.starts_with("stream-idmp") ? own.at(name) : value});
   return list;
 }
 
@@ -113,9 +118,9 @@ Result<bool> FlagKeeper::Settle(Store store) {
   if (service_.cluster != nullptr) {
     const std::shared_ptr<const cluster::ClusterStatus> status = service_.cluster->status();
     if (!AddFlagsOfVoters(*status, service_.is_sharded(), situation)) return false;
-    if (situation.stored.size() < std::size(service::kStoredOptionNames))
-      options_.Merge(OptionSource::kNode, OptionListOf(service::SafestOptions(situation.voters)));
     may_store = status->version >= cluster::kStoredFlagsVersion;
+    if (situation.stored.size() < std::size(service::kStoredOptionNames))
+      options_.Merge(OptionSource::kNode, UnstoredValues(situation, may_store));
   }
   RETURN_IF_ERROR(ReadMemory());
   if (!may_store) {

@@ -136,7 +136,6 @@ CLUSTER_TEST(ClusterEvictionTest, AnUpgradeStoresOnlyTheDatabasesThatAllVotersNa
     SetFlags(*this, i, EvictAllOf(databases));
   }
   Form(3);
-  EXPECT_THAT(Ask(0, "CONFIG SET stream-idmp-maxsize 7"), HasSubstr("needs cluster version 4"));
   for (int i = 0; i < 3; ++i) {
     node(i).version = cluster::kProtocolVersion;
     Stop(i);

@@ -58,6 +58,18 @@ CLUSTER_TEST(JobOptionsTest, BeforeVersion4ANodeReadsTheOptionsOfStreamsWithoutI
   for (const int i : {0, 1}) Start(i);
 }
 
+CLUSTER_TEST(JobOptionsTest, BeforeVersion4ANodeSetsItsOwnOptionsOfStreams) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kReceiptsVersion;
+  Form(3);
+  const int leader = Leader(), follower = Follower();
+  EXPECT_EQ(Ask(follower, "CONFIG SET stream-idmp-maxsize 9 slow-request 1s"), "OK");
+  EXPECT_EQ(Ask(leader, "CONFIG SET stream-idmp-maxsize 7"), "OK");
+  Pass(1500);
+  EXPECT_EQ(Ask(follower, "CONFIG GET stream-idmp-maxsize"), R"(["stream-idmp-maxsize" "9"])");
+  EXPECT_THAT(Ask(leader, "XADD s IDMP p 1 * f v\nXINFO STREAM s"),
+              HasSubstr(R"("idmp-maxsize" 7)"));
+}
+
 CLUSTER_TEST(JobOptionsTest, ASnapshotBringsTheStoredValues) {
   Form(3);
   const int behind = LeaveAFollowerBehind(*this);

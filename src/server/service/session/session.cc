@@ -1,6 +1,6 @@
 #include "service/session/session.h"
 
-#include <algorithm>
+#include <cstddef>
 #include <optional>
 #include <utility>
 
@@ -35,12 +35,12 @@ Error NoSuchCommand(Arguments args) {
 bool NeedsTurnForOptions(const Service& service, const CommandSpec& spec, Arguments args) {
   if (service.cluster == nullptr) return SetsStoredOption(spec, args);
   if (!ConcernsStoredOptions(spec, args)) return false;
-  // A leader of release 0.5.0 would refuse to read the stream-idmp options for another node.
-  return SetsStoredOption(spec, args) ||
-         service.cluster->status()->version >= cluster::kStoredFlagsVersion ||
-         std::ranges::none_of(args, [](std::string_view word) {
-           return protocol::Lower(word).starts_with("stream");
-         });
+  if (service.cluster->status()->version >= cluster::kStoredFlagsVersion) return true;
+  // Before that version, each node has its own stream-idmp options.
+  for (std::size_t i = 2; i < args.size(); i += protocol::Is(args[1], "set") ? 2 : 1) {
+    if (protocol::Lower(args[i]).starts_with("stream")) return false;
+  }
+  return true;
 }
 
 // Returns the number of bytes that a subscription counts against the memory budget.
