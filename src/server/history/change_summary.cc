@@ -5,6 +5,7 @@
 #include <string_view>
 #include <variant>
 
+#include "archive/batch_events.h"
 #include "archive/restore/shard_tree.h"
 #include "base/try.h"
 #include "format/file_names.h"
@@ -19,12 +20,35 @@ namespace {
 struct ChangedPositions {
   std::uint64_t first = 0;
   std::uint64_t last = 0;
+  std::uint64_t first_ms = 0;
 };
 using ChangedLogs = std::map<cluster::ShardNumber, ChangedPositions>;
 
 void NoteChange(const Commit& commit, ChangedLogs& logs) {
   ChangedPositions& positions = logs[commit.shard];
-  positions = {positions.first != 0 ? positions.first : commit.position, commit.position};
+  if (positions.first == 0) positions = {.first = commit.position, .first_ms = commit.at.time_ms};
+  positions.last = commit.position;
+}
+
+// Notes the batch if it is the first flush of its shard and of that shard's ancestors.
+Status NoteFirstFlush(const Commit& commit, std::string_view batch, ChangedLogs& first_flushes) {
+  if (std::ranges::any_of(first_flushes, [&commit](const auto& log) {
+        return log.first == commit.shard || cluster::DescendsFrom(commit.shard, log.first);
+      }))
+    return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<archive::LogEvent> events, archive::EventsOfBatch(batch));
+  if (!events.empty() && events.front().kind != archive::LogEventKind::kRangeDelete)
+    NoteChange(commit, first_flushes);
+  return OkStatus();
+}
+
+bool BeginsWithFlush(const ChangedLogs& changed, const ChangedLogs& first_flushes,
+                     std::uint64_t first_ms) {
+  return std::ranges::any_of(first_flushes, [&](const auto& flush) {
+    const auto log = changed.find(flush.first);
+    return log != changed.end() && log->second.first == flush.second.first &&
+           log->second.first_ms == first_ms;
+  });
 }
 
 // Returns the interval from just before the first change of each shard to its last one. In a shard
@@ -98,9 +122,11 @@ Result<ChangeSummary> CountChanges(Reading& reading, const ChangeQuery& query,
     return OkStatus();
   };
   ChangedLogs flushed;
-  const auto note_flush = [&](const Commit& commit, std::string_view batch) {
-    if (commit.is_in_interval && FlushesCatalog(batch)) NoteChange(commit, flushed);
-    return OkStatus();
+  ChangedLogs first_flushes;
+  const auto note_flush = [&](const Commit& commit, std::string_view batch) -> Status {
+    if (!commit.is_in_interval) return OkStatus();
+    if (FlushesCatalog(batch)) NoteChange(commit, flushed);
+    return NoteFirstFlush(commit, batch, first_flushes);
   };
   for (const Family& family : plan.families) {
     RETURN_IF_ERROR(WithScratchDirectory(reading.source(), folder, [&]() -> Status {
@@ -114,7 +140,11 @@ Result<ChangeSummary> CountChanges(Reading& reading, const ChangeQuery& query,
   }
   ChangeSummary summary = counter.Summary();
   summary.coverage = reading.coverage();
-  if (!changed.empty()) summary.bounds = BoundsOf(changed, flushed, plan);
+  if (changed.empty()) return summary;
+  summary.bounds_only_flush =
+      !query.to && BeginsWithFlush(changed, first_flushes, summary.total.first_ms);
+  summary.bounds = summary.bounds_only_flush ? BoundsOf(first_flushes, {}, plan)
+                                             : BoundsOf(changed, flushed, plan);
   return summary;
 }
 

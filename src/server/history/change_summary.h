@@ -66,6 +66,9 @@ struct ChangeSummary {
   // The narrowest interval that has all counted changes, if there are any. Its ends are positions,
   // which list the shards that can hold a matching key.
   std::optional<Interval> bounds;
+  // If the query has no end and its first change is a flush, the bounds enclose only that flush.
+  // The application has made the later changes, and a recovery must not undo them.
+  bool bounds_only_flush = false;
 };
 
 // The scratch directory and the errors are those of VisitDifferences.

@@ -127,9 +127,14 @@ class ChangesReport {
     PrintRows(std::span(summary_.prefixes).first(shown));
     if (shown < summary_.prefixes.size())
       console_.WriteLine(fmt::format("and {} more", Grouped(summary_.prefixes.size() - shown)));
-    console_.WriteLine(fmt::format(
-        "\nnarrow --match, --from and --to until only the accident is left; this undoes the {}:",
-        Counted(summary_.total.total(), "change")));
+    if (summary_.bounds_only_flush) {
+      console_.WriteLine(
+          "\nthe first change is a flush; this undoes it, and keeps all later changes:");
+    } else {
+      console_.WriteLine(fmt::format(
+          "\nnarrow --match, --from and --to until only the accident is left; this undoes the {}:",
+          Counted(summary_.total.total(), "change")));
+    }
     console_.WriteLine("  " + ForTerminal(UndoCommand(undo_)));
   }
 

@@ -119,6 +119,37 @@ HISTORY_TEST(HistoryTest, TheBoundsOfAnAccidentExcludeTheLoadAroundIt) {
               HasSubstr("--from is after --to"));
 }
 
+// The application sets and revokes a token after the flush, and deletes a key that the flush has
+// spared.
+void ExpectBoundsToEncloseOnlyTheFlush(HistorySim& sim) {
+  sim.Ask(0, "SET token old\nSET user 1\nSELECT 1\nSET spared 1");
+  const auto from = sim.Mark();
+  for (const char* command : {"FLUSHDB", "SET token new", "DEL token", "SELECT 1\nDEL spared"}) {
+    sim.Ask(0, command);
+    sim.Pass(10);
+  }
+  sim.Pass(3000);
+  const auto summary = sim.Summarize({.from = from, .only = history::Effect::kDeleted}).value();
+  EXPECT_EQ(summary.total.total(), 4u);
+  EXPECT_TRUE(summary.bounds_only_flush);
+  const auto within = sim.Summarize({.from = summary.bounds->from, .to = summary.bounds->to});
+  EXPECT_EQ(within->total.total(), 2u);
+  EXPECT_FALSE(within->bounds_only_flush);
+}
+
+HISTORY_TEST(HistoryTest, WithoutAnEndTheBoundsOfAFlushExcludeLaterDeletions) {
+  StartServer();
+  ExpectBoundsToEncloseOnlyTheFlush(*this);
+}
+
+HISTORY_TEST(HistoryTest, WithoutAnEndTheBoundsOfAFlushExcludeLaterDeletionsInShards) {
+  StartMember();
+  ASSERT_THAT(Ask(0, "BEACH.CLUSTER SHARD 2\nBEACH.CLUSTER BALANCE OFF"),
+              testing::Not(HasSubstr("-ERR")));
+  Pass(5000);
+  ExpectBoundsToEncloseOnlyTheFlush(*this);
+}
+
 HISTORY_TEST(HistoryTest, TheCostFollowsTheNumberOfKeys) {
   StartWithKeys(*this, 90'000);
   const std::uint64_t base_bytes = archive::SurveyArchive(store)->at(0).bases.at(0).bytes;
