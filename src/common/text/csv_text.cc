@@ -41,7 +41,7 @@ Result<std::string> ToField(std::string_view text) {
   if (has_controls || !IsUtf8(text)) {
     return Error(
         Code::kInvalidArgument,
-        fmt::format("'{}' is binary data, which CSV cannot hold: use --format jsonl, tsv or hex",
+        fmt::format("'{}' is binary data, which CSV cannot hold: use --format jsonl or tsv",
                     EscapeBytes(text)));
   }
   std::string field = IsComputed(text) ? "'" : "";
