@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "base/failpoint.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -225,11 +227,13 @@ Status CheckCurrentNotLost(FileSystem& fs, const std::string& directory) {
   for (const std::string& name : names) {
     ASSIGN_OR_RETURN(const bool is_used, ShowsUsedDatabase(fs, directory, name));
     if (!is_used) continue;
-    return Error(Code::kCorruption,
-                 directory + ": CURRENT is missing, but " + name +
-                     " is here: restore CURRENT (it names the newest MANIFEST) and any other "
-                     "missing files, copy what can be read into a new database (beach salvage), or "
-                     "move the files away to start an empty one");
+    return Error(
+        Code::kCorruption,
+        fmt::format("{}: CURRENT is missing, but {} is here: restore CURRENT (it names the newest "
+                    "MANIFEST) and any other "
+                    "missing files, copy what can be read into a new database (beach salvage), or "
+                    "move the files away to start an empty one",
+                    directory, name));
   }
   return OkStatus();
 }
