@@ -55,7 +55,9 @@ Result<CacheSpace> CacheSpace::Ask(LiveServer& server) {
   space.options_ = service::EvictionOptions::Of(settings);
   if (!space.options_.is_on()) return space;
   ASSIGN_OR_RETURN(const std::int64_t used_bytes, AskForCacheSize(server));
-  space.free_bytes_ = static_cast<std::int64_t>(space.options_.max_bytes) - used_bytes;
+  // The server estimates its size from a sample, so it may evict a few percent below the limit.
+  const auto limit = static_cast<std::int64_t>(space.options_.max_bytes);
+  space.free_bytes_ = limit - limit / 20 - used_bytes;
   return space;
 }
 

@@ -293,6 +293,14 @@ HISTORY_TEST(RecoveryTest, OnlyKeysThatCannotBeEvictedExceedMaxmemory) {
   EXPECT_EQ(accident.Undo(), "a done, b done, c restored");
 }
 
+HISTORY_TEST(RecoveryTest, ARecoveryLeavesAMarginForTheServersEstimate) {
+  StartServer();
+  Connect(0).AskWords({"SET", "a", std::string(980'000, 'x')});
+  Accident accident(*this, "FLUSHALL");
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 1000000 maxmemory-policy allkeys-lru"), "OK");
+  EXPECT_EQ(accident.Undo(), "a failed");
+}
+
 HISTORY_TEST(RecoveryTest, KeysThatEvictionSparesNeedNoSpaceInTheCache) {
   StartServer();
   const std::string value(1'200'000, 'x');
