@@ -27,6 +27,7 @@ class OneDocumentStore final : public search::Store, public types::Records {
     if (found == all_.end()) return std::optional<types::Record>();
     return std::optional(types::Record{kName, found->second, 0, /*is_metadata=*/true});
   }
+  using types::Records::ScanKeys;
   Status ScanKeys(std::string_view /*from*/, std::string_view /*to*/,
                   const types::RecordVisitor& /*visit*/) override {
     return Error(Code::kNotSupported, "a single document has no keys to scan");

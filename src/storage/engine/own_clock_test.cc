@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "beachdb/db.h"
+#include "format/file_names.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
 
@@ -32,7 +33,7 @@ class OwnClockTest : public testing::Test {
     const std::vector<std::string> names = *disk_.List("/db");
     for (const std::string& name : names) {
       ASSERT_TRUE(
-          disk_.WriteFileSynced(directory + "/" + name, disk_.Contents("/db/" + name)).ok());
+          disk_.WriteFileSynced(JoinPath(directory, name), disk_.Contents("/db/" + name)).ok());
     }
   }
 

@@ -107,7 +107,7 @@ class LaterWritesModel : public HistorySim {
     WriteSome();
     disturb();
     WriteSome();  // The archive does not have these writes yet.
-    accident.hook = [this](Client& client, Requests requests) {
+    accident.hook = [](Client& client, Requests requests) {
       if (!ReplacesKeys(requests)) return client.Pipeline(requests);
       client.Pipeline(requests.first(requests.size() / 2));
       return std::vector<Answer>(requests.size(), {Error(Code::kShutDown, "interrupted")});

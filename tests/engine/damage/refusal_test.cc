@@ -29,8 +29,8 @@ using Files = std::map<std::string, std::string>;
 
 class RefusalTest : public testing::Test {
  protected:
-  RefusalTest() { fs::remove_all(root_); }
-  ~RefusalTest() override {
+  void SetUp() override { fs::remove_all(root_); }
+  void TearDown() override {
     db_.reset();
     fs::remove_all(root_);
   }

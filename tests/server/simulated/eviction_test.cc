@@ -397,7 +397,7 @@ SIM_TEST(EvictionTest, AFloodOfDocumentsStaysWithinTheLimitWithItsIndex) {
   LimitAllKeys(*this, "allkeys-lru");
   EXPECT_LT(PeakOfFlood(*this, 400, WriteDocument), kLimit * 8 / 10);
   Pass(2 * kRoundMs);
-  EXPECT_NEAR(static_cast<double>(StoredBytes(*this) + IndexBytes(*this)), kLimit, kLimit / 15);
+  EXPECT_NEAR(static_cast<double>(StoredBytes(*this) + IndexBytes(*this)), kLimit, kLimit / 15.0);
 }
 
 // ---- the victims --------------------------------------------------------------------------------
@@ -486,7 +486,7 @@ SIM_TEST(EvictionTest, ByDefaultItTakesOnlyKeysWithATtlAndStringsThatAreNoIntege
     for (const std::string change :
          {"BEACH.FLUSH", "EXPIRE k 999", "CONFIG SET maxmemory-databases 0"}) {
       Configure(*this, R"(maxmemory 0 maxmemory-databases "")");
-      ASSERT_THAT(Ask("DEL k\n" + create + "\n" + change), Not(HasSubstr("-ERR")));
+      ASSERT_THAT(Ask(fmt::format("DEL k\n{}\n{}", create, change)), Not(HasSubstr("-ERR")));
       Limit(*this, "allkeys-lru", 1);
       Pass(50);
       EXPECT_EQ(Ask("EXISTS k"), is_spared && change == "BEACH.FLUSH" ? "1" : "0")

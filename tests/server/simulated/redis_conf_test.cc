@@ -225,7 +225,8 @@ TEST_F(RedisConfTest, NoStartCreatesADatabaseBesideTheOneInItsDirectory) {
       const Result<service::Settings> loaded = Load(words);
       if (!loaded.ok()) {
         EXPECT_NE(words.empty() ? "" : words.back(), own) << place;
-        EXPECT_THAT(loaded.error().message(), HasSubstr("BEACHD_DIR=" + volume + place + ";"));
+        EXPECT_THAT(loaded.error().message(),
+                    HasSubstr(fmt::format("BEACHD_DIR={}{};", volume, place)));
         continue;
       }
       const service::Settings& settings = *loaded;
