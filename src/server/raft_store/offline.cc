@@ -16,6 +16,7 @@
 #include "format/member_files.h"
 #include "io/environment.h"
 #include "raft_store/clock_file.h"
+#include "raft_store/log_end_file.h"
 #include "raft_store/missing_files.h"
 #include "raft_store/raft_files.h"
 #include "raft_store/raft_log.h"
@@ -197,7 +198,8 @@ class StoppedMember {
     std::erase_if(names, [this](const std::string& name) {
       return !IsEngineFile(name) && !IsEngineFolderName(name) && name != kEngineName &&
              name != kShardsName && name != kShardsFolder && name != kRestoredFolder &&
-             directory_ + "/" + name != RaftDirectory(directory_);
+             directory_ + "/" + name != RaftDirectory(directory_) &&
+             directory_ + "/" + name != LogEndPath(RaftDirectory(directory_));
     });
     RETURN_IF_ERROR(LinkAll(directory_, names, aside));
     RETURN_IF_ERROR(FinishStep());
@@ -500,6 +502,7 @@ class StoppedMember {
           log, report.log_salvaged ? PathOf(OldLogName(environment_.Seed())) : log + ".applied"));
       RETURN_IF_ERROR(FinishStep());
     }
+    RETURN_IF_ERROR(RemoveLogEnd(fs_, log));
     RETURN_IF_ERROR(RemoveTree(fs_, log + ".applied"));
     return db;
   }

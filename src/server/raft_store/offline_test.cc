@@ -79,10 +79,11 @@ struct Machine {
         *RaftLog::Open(world, "/d/raft", {identity.cluster}, {.file_bytes = 64u << 10});
     EXPECT_TRUE((*VoteFile::Open(disk, "/d/raft", {identity.cluster}))->Store({2, 0}).ok());
     EXPECT_TRUE(log->Reset({1, 1}).ok());
+    log->StateEnds();
     log->Append({2, 2, EntryKind::kMembers, EncodeMembers(members)}, 1);
     log->Append(
         {3, 2, EntryKind::kData, EncodeEntry({.time_ms = kFutureMs, .batch = batch.bytes()})}, 2);
-    EXPECT_TRUE(log->Sync().ok());
+    EXPECT_TRUE(log->Sync().ok() && log->Settle().ok());
     EXPECT_TRUE(RemoveMarker(disk, "/d", kLogPendingName).ok());
     return identity;
   }

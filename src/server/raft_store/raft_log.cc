@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/failpoint.h"
 #include "base/try.h"
+#include "raft_store/log_end_file.h"
 #include "raft_store/log_replay.h"
 #include "raft_store/raft_files.h"
 
@@ -50,7 +51,8 @@ RaftLog::RaftLog(Environment& environment, std::string directory, GroupId group,
       directory_(std::move(directory)),
       group_(group),
       options_(options),
-      spares_(environment, directory_, options.file_bytes) {}
+      spares_(environment, directory_, options.file_bytes),
+      end_file_(std::make_unique<LogEndFile>(environment, directory_)) {}
 
 RaftLog::~RaftLog() {
   // After an error, the log is exactly as a crash would leave it.
@@ -62,7 +64,9 @@ Status RaftLog::Close() {
   RETURN_IF_ERROR(writer_->WriteEndMark(0, stated_end()));
   // The mark lets the next Open report damage to the last write instead of taking it for a torn
   // write.
-  return writer_->Mark(RaftRecordType::kSyncedMark);
+  RETURN_IF_ERROR(writer_->Mark(RaftRecordType::kSyncedMark));
+  RETURN_IF_ERROR(WriteEndFile());
+  return end_file_->Flush();
 }
 
 Status RaftLog::Recover() {
@@ -79,10 +83,14 @@ Status RaftLog::Recover() {
   if (log.outline.files().empty()) {
     // The log is created before the vote file, and is never without a file afterwards.
     ASSIGN_OR_RETURN(const bool has_vote, fs.Exists(VoteFilePath(directory_)));
-    if (!has_vote) return Reset({});
-    return RaftFileDamage(VoteFilePath(directory_), 0,
-                          "the node has a vote, but all files of its Raft log are missing");
+    if (has_vote) {
+      return RaftFileDamage(VoteFilePath(directory_), 0,
+                            "the node has a vote, but all files of its Raft log are missing");
+    }
+    RETURN_IF_ERROR(RemoveLogEnd(fs, directory_));
+    return Reset({});
   }
+  RETURN_IF_ERROR(CheckLogReachesEnd(fs, directory_, log.tail));
 
   outline_ = std::move(log.outline);
   if (log.previous_tail) {
@@ -190,7 +198,12 @@ void RaftLog::StateEnds() {
   if (node_log_) node_log_->ListFileEnds();
 }
 
+Status RaftLog::WriteEndFile() {
+  return states_ends_ ? end_file_->Write(writer_->tail()) : OkStatus();
+}
+
 Status RaftLog::MarkDurable() {
+  RETURN_IF_ERROR(WriteEndFile());
   // A torn write could spoil the name of a node log, which is therefore left alone while it counts.
   if (writer_->names_node_log() && (writer_->has_shared_bytes() || !node_log_->is_paused()))
     return OkStatus();
@@ -201,9 +214,15 @@ Status RaftLog::MarkDurable() {
 
 Status RaftLog::Settle() {
   RETURN_IF_ERROR(SyncFile());
-  Status settled = writer_->Settle(stated_end());
-  intact_ = settled.ok();
-  return settled;
+  intact_ = false;
+  RETURN_IF_ERROR(writer_->Settle(stated_end()));
+  intact_ = true;
+  RETURN_IF_ERROR(WriteEndFile());
+  return end_file_->Flush();
+}
+
+bool RaftLog::is_settled() const {
+  return writer_->is_settled() && (!states_ends_ || end_file_->IsFlushedAt(writer_->tail()));
 }
 
 void RaftLog::UseNodeLog(NodeLog& node_log, std::function<void()> wake) {
@@ -381,6 +400,10 @@ Status RaftLog::Reset(LogPosition base) {
   return OkStatus();
 }
 
-Status RaftLog::PrepareSpace() { return spares_.Maintain(); }
+Status RaftLog::PrepareSpace() {
+  const Status flushed = end_file_->FlushIfDue();
+  RETURN_IF_ERROR(spares_.Maintain());
+  return flushed;
+}
 
 }  // namespace beachdb::cluster

@@ -13,6 +13,7 @@
 //   6. A file durably names its successor before that has records, so a missing newest file is
 //      noticed (Rotate, Recover).
 //   7. A log at rest states how far it is durable, and needs no node log (Settle).
+//   8. The file raft.end never states more than is durable (MarkDurable, Settle, Close, Recover).
 #pragma once
 
 #include <cstddef>
@@ -40,6 +41,8 @@ namespace beachdb::cluster {
 // A member calls RaftLog::StateEnds from this cluster version on.
 inline constexpr std::uint32_t kStatedEndsVersion = 4;
 
+class LogEndFile;  // raft_store/log_end_file.h
+
 struct RaftLogOptions {
   std::uint64_t file_bytes = 8u << 20;  // the usual size of one file
   std::size_t cache_bytes = 16u << 20;  // the memory for the payloads of the newest entries
@@ -51,8 +54,8 @@ class RaftLog {
  public:
   // Opens the log of `group` in `directory`, or creates an empty one whose base is {0, 0}. It
   // discards a write that a crash has interrupted, and makes everything that it keeps durable.
-  // Returns kCorruption, with the file and the offset, if an entry that was synced is damaged,
-  // or if the directory has a vote file but no log.
+  // Returns kCorruption, with the file and the offset, if an entry that was synced is damaged or
+  // missing, or if the directory has a vote file but no log.
   static Result<std::unique_ptr<RaftLog>> Open(Environment& environment,
                                                const std::string& directory, GroupId group,
                                                const RaftLogOptions& options = {});
@@ -103,17 +106,17 @@ class RaftLog {
   // Syncs the entries that are durable only in the node log, so that it can drop them.
   Status SyncFile();
 
-  // Lets the end mark state how far the file is durable, and the node log list where its files end.
-  // REQUIRES: any call of UseNodeLog has come first.
+  // Lets the end mark and the file raft.end state how far the log is durable, and the node log list
+  // where its files end. REQUIRES: any call of UseNodeLog has come first.
   void StateEnds();
   // Records how far the log is durable, so that later damage is not taken for a torn write. It
-  // costs at most one small write, which becomes durable with the next sync. The owner calls it
-  // several times per second, but not between BeginSync and Sync.
+  // costs at most two small writes, and no sync. The owner calls it several times per second,
+  // but not between BeginSync and Sync.
   Status MarkDurable();
   // Works like MarkDurable, but syncs, and makes the log independent of the node log. The owner
   // calls it when it expects no further entry for a while.
   Status Settle();
-  bool is_settled() const { return writer_->is_settled(); }
+  bool is_settled() const;
   // Returns the damage in an earlier node log that has cost this log no entry, if Open found any.
   const Status& node_log_damage() const { return node_log_damage_; }
 
@@ -130,8 +133,9 @@ class RaftLog {
   Status ReserveReset() { return ReserveFile(0); }
 
   // Does the slow work on files that would otherwise delay the log's own thread: it prepares the
-  // next file, and deletes dropped files that are not needed for reuse. Calling it is optional.
-  // If it is called at all, it should be called about once a second, also while the log is idle.
+  // next file, deletes dropped files that are not needed for reuse, and syncs raft.end. Calling it
+  // is optional. If it is called at all, it should be called about once a second, also while the
+  // log is idle.
   Status PrepareSpace();
 
  private:
@@ -148,6 +152,7 @@ class RaftLog {
   std::uint64_t stable_index() const;
   // Returns the offset for the end mark.
   std::uint64_t stated_end() const { return states_ends_ ? writer_->tail().synced : 0; }
+  Status WriteEndFile();
   // Reserves a spare file that can hold `bytes` of records.
   Status ReserveFile(std::uint64_t bytes);
   // Makes the reserved file the newest file. The caller sets the fields that describe the log.
@@ -172,6 +177,7 @@ class RaftLog {
   const GroupId group_;
   const RaftLogOptions options_;
   SpareFiles spares_;
+  const std::unique_ptr<LogEndFile> end_file_;
   LogOutline outline_;                     // of the records that have been passed to a writer
   std::unique_ptr<LogFileWriter> writer_;  // is null after Salvage
   std::optional<LogFileReader> reader_;    // the file that Read used last

@@ -1,11 +1,14 @@
 // Runs random operations on a log and a vote file, cuts the power after every disk operation, and
 // compares what is recovered with a model. Each round continues from a cut of the previous round.
+// Where the log is at rest, it is also damaged, and must then be complete or refused.
 //
 //   BEACHDB_SEED=<s>        sets the first seed
 //   BEACHDB_RAFT_SEEDS=<n>  runs n seeds (default 1)
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +19,7 @@
 #include "base/failpoint.h"
 #include "base/random.h"
 #include "base/try.h"
+#include "raft_store/raft_files.h"
 #include "raft_store/raft_log.h"
 #include "raft_store/vote_file.h"
 #include "sim/fault_file_system.h"
@@ -132,6 +136,37 @@ struct Period {
   std::vector<Model> allowed;
 };
 
+using LogFiles = std::map<std::string, std::string>;  // the contents by path
+
+LogFiles LogFilesOn(SimDisk& disk) {
+  LogFiles files;
+  const std::vector<std::uint64_t> numbers = *ListRaftFiles(disk, "/raft");
+  for (const std::uint64_t number : numbers)
+    files[RaftFilePath("/raft", number)] = disk.Contents(RaftFilePath("/raft", number));
+  return files;
+}
+
+// Returns the files without any record or mark in the newest one.
+LogFiles Zeroed(LogFiles files) {
+  std::string& newest = files.rbegin()->second;
+  std::fill(newest.begin() + kRaftFileHeaderSize, newest.end(), '\0');
+  return files;
+}
+
+// Replaces the log's files in `cut`. The log must then have all entries, or name a file.
+Status CheckIsCompleteOrRefused(const DiskImage& cut, const LogFiles& files, Syncs syncs,
+                                Model model) {
+  SimDisk disk(cut);
+  for (const auto& [path, contents] : LogFilesOn(disk)) RETURN_IF_ERROR(disk.RemoveFile(path));
+  for (const auto& [path, contents] : files) RETURN_IF_ERROR(disk.WriteFileSynced(path, contents));
+  model.base_min = model.start.index;  // An older copy may still have dropped files.
+  TestWorld world(disk);
+  const Result<Model> found = Store{syncs}.Recover(world, {model});
+  if (found.ok() || found.error().message().find(".raft at offset") != std::string::npos)
+    return OkStatus();
+  return found.error();
+}
+
 class Round {
  public:
   Round(const DiskImage& image, std::vector<Model> allowed, Random& random, Syncs syncs)
@@ -144,6 +179,7 @@ class Round {
 
   Status Run(int operations) {
     RETURN_IF_ERROR(Reopen());
+    older_ = LogFilesOn(disk_);
     for (int i = 0; i < operations; ++i) {
       if (random_.OneIn(shares() ? 12 : 4)) InjectFault();
       const bool done = Operate().ok();
@@ -156,6 +192,7 @@ class Round {
       if (!store_.Matches(live_)) return Error(Code::kCorruption, "the open log is wrong");
     }
     store_.Close();
+    rests_.insert(disk_.event_count());
     return OkStatus();
   }
 
@@ -176,6 +213,10 @@ class Round {
       RETURN_IF_ERROR(Store{store_.syncs}
                           .Recover(world, periods_[period].allowed)
                           .WithContext(fmt::format("cut {} at {}: ", policy.ToString(), event)));
+      if (rests_.contains(event)) {
+        RETURN_IF_ERROR(DamageAtRest(cut, periods_[period].allowed.front())
+                            .WithContext(fmt::format("damage at {}: ", event)));
+      }
       if (event != chosen) continue;
       image = cut;
       allowed = periods_[period].allowed;
@@ -191,6 +232,19 @@ class Round {
   void Settle(const Model& model) {
     durable_ = model;
     Allow({model});
+  }
+
+  Status DamageAtRest(const DiskImage& cut, const Model& model) {
+    SimDisk disk(cut);
+    const LogFiles files = LogFilesOn(disk);
+    RETURN_IF_ERROR(CheckIsCompleteOrRefused(cut, Zeroed(files), store_.syncs, model));
+    return CheckIsCompleteOrRefused(cut, std::exchange(older_, files), store_.syncs, model);
+  }
+
+  Status Rest() {
+    RETURN_IF_ERROR(store_.log->Settle());
+    rests_.insert(disk_.event_count());
+    return OkStatus();
   }
 
   Status Reopen() {
@@ -217,7 +271,7 @@ class Round {
     if (dice < 13) Append();
     if (dice < 10) {
       RETURN_IF_ERROR(Sync());
-      if (dice == 0) return store_.log->Settle();
+      if (dice == 0) return Rest();
       return dice < 4 ? store_.log->MarkDurable() : OkStatus();
     }
     if (dice < 13) return store_.log->Reserve(2, random_.Uniform(3000));
@@ -298,6 +352,8 @@ class Round {
   TestWorld world_;
   Store store_;
   std::vector<Period> periods_;
+  std::set<std::uint64_t> rests_;  // the journal indexes at which the log was settled or closed
+  LogFiles older_;                 // of the previous rest
   Model durable_;
   Model live_;  // includes the buffered entries
   std::vector<std::pair<LogEntry, std::uint64_t>> buffered_;

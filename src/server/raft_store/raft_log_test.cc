@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "base/failpoint.h"
 #include "io/environment_over.h"
+#include "raft_store/log_end_file.h"
 #include "raft_store/raft_files.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
@@ -194,8 +195,62 @@ TEST_F(RaftLogTest, ADamagedLastWriteIsReportedOnceItIsMarked) {
       disk_.SetContents(Path(1), good);
     }
     disk_.SetContents(Path(1), good.substr(0, 128) + std::string(kFileBytes - 128, '\0'));
+    ASSERT_TRUE(RemoveLogEnd(disk_, "/node/raft").ok());
     ASSERT_EQ(Reopen(), "ok");
   }
+}
+
+TEST_F(RaftLogTest, AFileThatIsZeroedThroughItsEndMarkIsReported) {
+  ASSERT_TRUE(disk_.SyncDirectory("/").ok());
+  log_->StateEnds();
+  Write(1, 2);
+  // An idle leader's log never comes to rest, and relies on these two calls.
+  ASSERT_TRUE(log_->MarkDurable().ok() && log_->PrepareSpace().ok());
+  Crash();
+  disk_.CutPower({}, 1);
+  disk_.SetContents(Path(1),
+                    disk_.Contents(Path(1)).substr(0, 1152) + std::string(kFileBytes - 1152, '\0'));
+  ExpectRefusal("000001.raft at offset 1152: the file is damaged or an older copy");
+}
+
+TEST_F(RaftLogTest, AnOlderCopyOfTheFolderIsReported) {
+  Write(1, 1);
+  const std::string older = disk_.Contents(Path(1));
+  log_->StateEnds();
+  Write(2, 4);
+  log_.reset();
+  disk_.SetContents(Path(1), older);
+  ASSERT_TRUE(disk_.RemoveFile(Path(2)).ok());
+  ExpectRefusal("000002.raft at offset 0: the file is missing, but /node/raft.end shows");
+}
+
+TEST_F(RaftLogTest, ADamagedOrFormerEndFileRefusesNoLog) {
+  log_->StateEnds();
+  Write(1, 4);
+  log_.reset();
+  const std::string good = disk_.Contents("/node/raft.end");
+  for (std::size_t offset = 0; offset < good.size(); ++offset) {
+    Flip("/node/raft.end", offset);
+    ASSERT_EQ(Reopen(), "ok") << offset;
+    disk_.SetContents("/node/raft.end", good.substr(0, offset));
+    ASSERT_EQ(Reopen(), "ok") << offset;
+    disk_.SetContents("/node/raft.end", good);
+  }
+  log_.reset();
+  ASSERT_TRUE(RemoveTree(disk_, "/node/raft").ok());
+  ASSERT_EQ(Reopen(), "ok");
+  EXPECT_EQ(Reopen(), "ok");
+}
+
+TEST_F(RaftLogTest, TheEndFileWaitsForSpace) {
+  log_->StateEnds();
+  Write(1, 1);
+  faults_.LimitSpace(0);
+  ASSERT_EQ(log_->Settle().ToString(), "ok");
+  EXPECT_FALSE(log_->is_settled());
+  faults_.Heal();
+  ASSERT_EQ(log_->Settle().ToString(), "ok");
+  EXPECT_TRUE(log_->is_settled());
 }
 
 TEST_F(RaftLogTest, NoEndIsStatedBeforeTheClusterVersionAllowsIt) {
@@ -204,6 +259,7 @@ TEST_F(RaftLogTest, NoEndIsStatedBeforeTheClusterVersionAllowsIt) {
   log_.reset();
   EXPECT_EQ(disk_.Contents(Path(1)).substr(kFileBytes - kRaftRecordHeaderSize),
             std::string(kRaftRecordHeaderSize, '\0'));
+  EXPECT_FALSE(disk_.Has("/node/raft.end"));
 }
 
 TEST_F(RaftLogTest, ALogAtRestIsMarkedAndSettledOnce) {

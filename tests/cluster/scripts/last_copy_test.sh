@@ -41,3 +41,30 @@ start_node 1 init
 await_voters 1
 beach_at 1 export --format tsv 2> "$work/notes" > "$work/exported" || fail "$(cat "$work/notes")"
 cmp "$work/records.tsv" "$work/exported" || fail "the node has lost records"
+
+step "put older copies of the root's raft/ and of a shard's back"
+stop_node 1
+cp -a "$node" "$work/older"
+start_node 1 init
+await_voters 1
+exits 0 'loaded 200' beach_at 1 load "$work/records.tsv"
+stop_node 1
+for replica in . shards/2; do
+  rm -r "$node/$replica/raft"
+  cp -a "$work/older/$replica/raft" "$node/$replica/raft"
+done
+start_node 1 init
+exits 1 '' await_voters 1
+exits 0 '' grep -E "$node/raft/[0-9]+\.raft at offset .*raft\.end shows" "$cluster_dir/node1.log"
+
+step "recover without the logs, which end before the databases"
+exits 3 "move $node/raft away" "$beach" cluster recover "$node" --yes
+mv "$node/raft" "$work/root-log"
+exits 0 'Recovered the root' "$beach" cluster recover "$node" --yes
+exits 3 "move $node/shards/2/raft away" "$beach" cluster recover "$node" --shard 2 --yes
+mv "$node/shards/2/raft" "$work/shard-log"
+exits 0 'Recovered shard 2' "$beach" cluster recover "$node" --shard 2 --yes
+start_node 1 init
+await_voters 1
+beach_at 1 export --format tsv 2> "$work/notes" > "$work/exported" || fail "$(cat "$work/notes")"
+cmp "$work/records.tsv" "$work/exported" || fail "the node has lost records"

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "raft_store/log_layout.h"
 #include "raft_store/offline.h"
 #include "raft_store/raft_files.h"
 #include "server_base/data_directory.h"
@@ -126,6 +127,39 @@ void AvoidLookingLikeACrash(SimDisk& disk, Paths& absent) {
   }
 }
 
+using LogFiles = std::map<std::string, std::string>;  // the contents by path
+
+LogFiles LogFilesIn(SimDisk& disk, const std::string& folder) {
+  LogFiles files;
+  for (const std::string& path : TreeOf(disk, folder)) {
+    if (path.ends_with(cluster::kRaftLogSuffix) && path.find("/raft/") != std::string::npos)
+      files[path] = disk.Contents(path);
+  }
+  return files;
+}
+
+// Zeroes the newest file of each Raft log in `folder` after its header.
+void ZeroLogs(SimDisk& disk, const std::string& folder) {
+  std::map<std::string, std::string> newest_by_log;
+  for (const auto& [path, contents] : LogFilesIn(disk, folder))
+    newest_by_log[DirectoryAbove(path)] = path;
+  for (const auto& [log, path] : newest_by_log) {
+    std::string bytes = disk.Contents(path);
+    std::fill(bytes.begin() + cluster::kRaftFileHeaderSize, bytes.end(), '\0');
+    disk.SetContents(path, bytes);
+  }
+}
+
+void ReplaceLogs(SimDisk& disk, const std::string& folder, const LogFiles& older) {
+  for (const auto& [path, contents] : LogFilesIn(disk, folder))
+    ASSERT_TRUE(disk.RemoveFile(path).ok());
+  for (const auto& [path, contents] : older) {
+    if (!*disk.Exists(DirectoryAbove(path))) continue;
+    ASSERT_TRUE(disk.WriteFileSynced(path, contents).ok());
+  }
+  SyncAllFolders(disk);
+}
+
 }  // namespace
 
 // ---- AbsentFiles --------------------------------------------------------------------------------
@@ -188,18 +222,30 @@ void MissingFilesFault::RunRound() {
 }
 
 // The victim and an outdated node start first, so the latest writes depend on the victim's vote.
+// In some rounds the victim keeps its files, but logs that were at rest lose their ends for good.
 void MissingFilesFault::HitOneNode() {
   const int victim = static_cast<int>(random_.Uniform(3));
   const int outdated = (victim + 1 + static_cast<int>(random_.Uniform(2))) % 3;
   const int intact = 3 - victim - outdated;
   const cluster::NodeId id = sim_.StatusOf(victim).self;
+  SimDisk& disk = sim_.machine(victim).disk();
+  const bool shortens = random_.Uniform(3) == 0;
+  const std::string logs =
+      disk.Has("/db/SHARDS") && random_.Uniform(2) == 0 ? "/db/shards" : "/db/raft";
+  const LogFiles older = LogFilesIn(disk, logs);
   sim_.Crash(outdated);
   sim_.LeaderOtherThan(outdated);
   Write(intact, random_.Uniform(3) == 0 ? 24 : 4);
+  if (shortens) sim_.Pass(7000);
   sim_.Crash(intact);
   EndNode(victim);
 
-  const AbsentFiles absent = TakeFiles(victim);
+  if (shortens) {
+    sim_.Note(fmt::format("node {} loses the ends of the logs in {}", victim, logs));
+    random_.Uniform(2) == 0 ? ZeroLogs(disk, logs) : ReplaceLogs(disk, logs, older);
+    ++counts_["shortened_logs"];
+  }
+  const AbsentFiles absent = shortens ? AbsentFiles(disk, {}) : TakeFiles(victim);
   sim_.node(victim).settings.auto_rejoin = random_.Uniform(4) == 0 ? 1 : 0;
   sim_.Start(outdated);
   StartWithout(victim, absent);
@@ -213,7 +259,7 @@ void MissingFilesFault::HitOneNode() {
   // Returning files overwrite the new ones, which is safe only while the others are up to date.
   if (is_replaced || (runs && random_.Uniform(2) == 0)) AwaitWholeCluster();
   if (is_replaced) ++counts_["new_ids"];
-  if (random_.Uniform(3) == 0) {
+  if (shortens || random_.Uniform(3) == 0) {
     ++counts_["lost_for_good"];
     if (!runs) ReplaceAsOperator(victim);
     return;

@@ -37,6 +37,9 @@ constexpr struct {
     {"server/raft_store/spare_files.cc", "fs.RemoveFile("},
     // Settle syncs only the end mark, after raft_log_sync has made the records durable.
     {"server/raft_store/log_file_writer.cc", "file_->Sync("},
+    // The file raft.end may lag behind the log, so no step depends on its syncs.
+    {"server/raft_store/log_end_file.cc", "file_->Sync("},
+    {"server/raft_store/log_end_file.cc", "fs.SyncDirectory("},
     {"server/raft_store/raft_log.cc", "writer_->Sync("},  // LogFileWriter::Sync has a failpoint
     {"server/replication/raft/raft_group.cc", "log_->Sync("},    // also calls LogFileWriter::Sync
     {"server/server_base/data_directory.cc", "fs.RemoveFile("},  // the files are no longer needed
