@@ -23,6 +23,7 @@ RootLoop::Parts::Parts(RootLoop& loop, std::unique_ptr<RaftLoop> raft_loop)
            loop.seeds_),
       forming(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, loop.seeds_),
       second_cluster(loop.context_, loop.identity_, *loop.transport_, group),
+      former(loop.context_, *loop.transport_, group),
       caches(loop.context_, *loop.transport_, *loop.peers_) {}
 
 RootLoop::RootLoop(const NodeContext& context, NodeStatus& status, SharedLinks& shared_links,
@@ -77,6 +78,7 @@ Status RootLoop::OpenGroup(const AppliedState& applied) {
                                               *peers_, Self(), security_},
                                              applied));
   parts_ = std::make_unique<Parts>(*this, std::move(raft));
+  RETURN_IF_ERROR(parts_->former.Open(seeds_));
   return parts_->second_cluster.Open(applied);
 }
 
@@ -276,6 +278,7 @@ void RootLoop::DoPeriodicWork() {
   parts_->join.Advance();
   parts_->forming.Advance();
   parts_->second_cluster.Advance();
+  parts_->former.Advance();
   if (WantsToRejoin()) AskToRejoin();
   parts_->relay.Sweep();
   parts_->caches.SendReports();
@@ -288,7 +291,8 @@ void RootLoop::UpdateTargets() {
   if (parts_ != nullptr) {
     for (const Member& member : parts_->group.members().members) {
       if (member.id == context_.id || std::ranges::count(banned_, member.id) > 0) continue;
-      targets.push_back({member.id, peers_->AddressOf(member)});
+      const std::string address = peers_->AddressOf(member);
+      if (!parts_->former.Contains(member.id, address)) targets.push_back({member.id, address});
       needs_seeds = needs_seeds || !transport_->IsLinked(member.id);
     }
     for (std::string& address : parts_->raft->admin().Invitations())

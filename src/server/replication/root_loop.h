@@ -16,6 +16,7 @@
 #include "peers/transport.h"
 #include "replication/cache_exchange.h"
 #include "replication/membership/auto_rejoin.h"
+#include "replication/membership/former_addresses.h"
 #include "replication/membership/forming_watch.h"
 #include "replication/membership/join_requests.h"
 #include "replication/membership/second_cluster_watch.h"
@@ -73,6 +74,7 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
     JoinRequests join;
     FormingWatch forming;
     SecondClusterWatch second_cluster;
+    FormerAddresses former;
     CacheExchange caches;
   };
 
