@@ -45,8 +45,10 @@ void Admission::OnConnected(Connector::Outcome outcome, Instant now) {
   if (*outcome.stream == nullptr) return targets_.OnLookedUp(request.id, outcome.ips);
   const std::uint64_t tag = ++last_tag_;
   const bool is_side = request.side.sides != 0;
+  PeerIdentity dialler = self_;
+  dialler.is_searching = request.is_search;
   auto handshake = Handshake::Dial(std::move(*outcome.stream), request.address.host,
-                                   is_side ? Purpose::kSide : Purpose::kLink, self_, security_,
+                                   is_side ? Purpose::kSide : Purpose::kLink, dialler, security_,
                                    is_side ? request.side : Spread{tag, sides_.offered()});
   if (!handshake.ok()) return OnDialFailed(request, handshake.error().message());
   (*handshake)->Begin();
@@ -118,7 +120,8 @@ Admitted Admission::OnReady(std::uint64_t tag, Instant now) {
   handshake.Advance();
   const bool is_proven = handshake.step() == Step::kOffer || handshake.step() == Step::kVerdict;
   const ClusterId cluster = is_proven ? handshake.peer().group.cluster : 0;
-  if (!handshake.is_dialler() && cluster != 0 && cluster != self_.group.cluster)
+  if (!handshake.is_dialler() && cluster != 0 && cluster != self_.group.cluster &&
+      (!foreign_caller_ || !handshake.peer().is_searching))
     foreign_caller_ = handshake.peer();
   if (handshake.step() == Step::kVerdict) Decide(pending, now);
   if (handshake.step() == Step::kDone) {

@@ -27,6 +27,7 @@ class Connector {
     std::string ip = {};     // if not empty, is dialled in place of the address's host
     bool is_lookup = false;  // only resolves the host
     Spread side = {};        // names the side connection, if the attempt is for one
+    bool is_search = false;  // Any node at the address will do.
   };
 
   struct Outcome {

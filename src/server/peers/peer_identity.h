@@ -16,6 +16,8 @@ struct PeerIdentity {
   std::uint64_t process = 0;  // a random number that a node chooses each time it starts
   std::string address;        // the advertised peer address, as "host:port"
   std::uint32_t version = kProtocolVersion;  // the newest protocol version that the node knows
+  // The node has dialled an address at which it expects no particular member.
+  bool is_searching = false;
 };
 
 // If neither a secret nor TLS is set, peers are not authenticated.

@@ -93,8 +93,11 @@ bool Targets::IsAtTarget(NodeId node) const {
 
 Status Targets::StartAttempt(Connector& connector, const State& state) {
   ASSIGN_OR_RETURN(const net::Address address, net::Address::Parse(state.target.address, 0));
-  return connector.Start(
-      {.id = state.number, .address = address, .ip = state.ip, .is_lookup = state.is_name});
+  return connector.Start({.id = state.number,
+                          .address = address,
+                          .ip = state.ip,
+                          .is_lookup = state.is_name,
+                          .is_search = state.target.node == 0});
 }
 
 std::uint64_t Targets::Dial(Connector& connector, std::uint64_t now) {

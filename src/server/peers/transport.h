@@ -82,8 +82,8 @@ class Transport : public GroupLinks {
   virtual void Ban(std::vector<NodeId> nodes) = 0;
   // Refuses all further connections, after their authentication. The peers log `reason`.
   virtual void RefuseAll(std::string reason) = 0;
-  // Returns the latest authenticated node that has dialled this one, and has a cluster other than
-  // this node's. It does not matter whether the connection was admitted.
+  // Returns an authenticated node that has dialled this one, and has a cluster other than this
+  // node's. It prefers one that was not searching. The connection need not have been admitted.
   virtual std::optional<PeerIdentity> ForeignCaller() const = 0;
 
   // Returns the identity of a linked peer, or nullptr if there is no link. Its cluster changes from

@@ -13,6 +13,7 @@ namespace beachdb::cluster::peers {
 namespace {
 
 constexpr std::size_t kHelloFixedSize = 72;
+constexpr char kSearchTag = 2;
 constexpr std::size_t kSpreadSize = 10;
 constexpr char kSpreadTag = 1;
 
@@ -86,10 +87,12 @@ std::string EncodeHello(const Hello& hello) {
   out.append(hello.nonce.data(), hello.nonce.size());
   PutFixed16(out, static_cast<std::uint16_t>(hello.sender.address.size()));
   out += hello.sender.address;
-  if (hello.spread.sides == 0) return out;
-  out.push_back(kSpreadTag);
-  PutFixed64(out, hello.spread.link);
-  out.push_back(static_cast<char>(hello.spread.sides));
+  if (hello.spread.sides != 0) {
+    out.push_back(kSpreadTag);
+    PutFixed64(out, hello.spread.link);
+    out.push_back(static_cast<char>(hello.spread.sides));
+  }
+  if (hello.sender.is_searching) out.push_back(kSearchTag);
   return out;
 }
 
@@ -120,9 +123,12 @@ Result<Hello> DecodeHello(std::string_view payload) {
     return malformed;
   }
   hello.sender.address = payload.substr(kHelloFixedSize, address_size);
-  const std::string_view rest = payload.substr(kHelloFixedSize + address_size);
-  if (rest.size() >= kSpreadSize && rest[0] == kSpreadTag)
+  std::string_view rest = payload.substr(kHelloFixedSize + address_size);
+  if (rest.size() >= kSpreadSize && rest[0] == kSpreadTag) {
     hello.spread = {LoadFixed64(rest.data() + 1), static_cast<std::uint8_t>(rest[9])};
+    rest.remove_prefix(kSpreadSize);
+  }
+  hello.sender.is_searching = rest.starts_with(kSearchTag);
   if (hello.purpose == Purpose::kSide && hello.spread.sides == 0) return malformed;
   RETURN_IF_ERROR(ValidateIdentity(hello.sender));
   return hello;

@@ -41,6 +41,17 @@ TEST(PeerWireTest, ASideConnectionMustNameItsLinkAndPosition) {
     EXPECT_FALSE(DecodeHello(named.substr(0, size)).ok()) << size;
 }
 
+TEST(PeerWireTest, ASearchIsMarkedAfterAnyOffer) {
+  for (const Spread spread : {Spread{}, Spread{.link = 7, .sides = 2}}) {
+    Hello hello{.sender = kExampleHello.sender, .spread = spread};
+    const std::string plain = EncodeHello(hello);
+    hello.sender.is_searching = true;
+    EXPECT_EQ(EncodeHello(hello), plain + '\2');
+    EXPECT_TRUE(DecodeHello(plain + '\2')->sender.is_searching);
+    EXPECT_FALSE(DecodeHello(plain)->sender.is_searching);
+  }
+}
+
 TEST(PeerWireTest, AHelloMayGrowButNotShrink) {
   Hello newer = kExampleHello;
   newer.version_max = kProtocolVersion + 1;

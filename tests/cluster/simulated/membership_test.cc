@@ -101,6 +101,24 @@ CLUSTER_TEST(MembershipTest, AWipedFirstNodeWithoutPeersStopsWhenItsClusterRetur
   ExpectRefusalsUntilItJoins(*this, true);
 }
 
+CLUSTER_TEST(MembershipTest, ASingleNodeKeepsServingIfAnotherClusterOnlyTriesItsAddress) {
+  Form(2);
+  Crash(1);
+  Stop(0);
+  ForgetHistory();
+  const int single = AddNode();
+  node(single).settings.cluster = service::kClusterInit;
+  node(single).settings.cluster_peers.clear();
+  Start(single);
+  EXPECT_EQ(Ask(single, "SET a 1"), "OK");
+  ForgetHistory();
+  Start(0);  // It misses a member, so it dials all of its cluster-peers.
+  WaitUntil("the node was dialled",
+            [&] { return testing::Value(node(single).logged, HasSubstr("different clusters")); });
+  Pass(2000);
+  EXPECT_EQ(Ask(single, "GET a"), "\"1\"");
+}
+
 CLUSTER_TEST(MembershipTest, AWaitingNodeServesNoReadsUntilItIsAdded) {
   Form(2);
   EXPECT_EQ(Ask(0, "SET a 1"), "OK");
@@ -171,6 +189,53 @@ CLUSTER_TEST(MembershipTest, AllAddressesChangeAtOnce) {
     std::sort(stored.begin(), stored.end());
     return stored == moved;
   });
+}
+
+// Nodes 1 and 2 stand for copies whose twins are down. The copy of node 0 never starts.
+CLUSTER_TEST(MembershipTest, ACopyDoesNotDialTheOriginalCluster) {
+  Form(3);
+  for (const int i : {1, 2}) Stop(i);
+  node(0).logged.clear();
+  for (const int i : {1, 2}) {
+    node(i).settings.peer_port = node(i).settings.peer_port + 10;
+    node(i).settings.cluster_peers =
+        PeerAddress(10) + " " + PeerAddress(11) + " " + PeerAddress(12);
+    Start(i);
+    Pass(2000);
+  }
+  // By the second round, the copy has stored its new addresses.
+  for (const char* const count : {"1", "2", "3"}) {
+    WaitUntil("the copy has a leader", [&] { return StatusOf(1).leader != 0; });
+    EXPECT_EQ(Ask(1, "INCR a"), count);
+    Pass(2000);
+    for (const int i : {1, 2}) CutPower(i);
+    for (const int i : {1, 2}) Start(i);
+  }
+  EXPECT_THAT(node(0).logged, testing::Not(HasSubstr("linked to node")));
+}
+
+CLUSTER_TEST(MembershipTest, AMovedNodeDialsAllMembersOnceOneIsAtItsFormerAddress) {
+  Form(3);
+  for (const int i : {1, 2}) Stop(i);
+  node(2).settings.peer_port = node(2).settings.peer_port + 10;
+  node(2).settings.cluster_peers = PeerAddress(0);
+  Start(2);
+  WaitUntil("the node has moved", [&] { return Ask(2, "SET a 1") == "OK"; });
+  Pass(200);
+  EXPECT_FALSE(*machine(2).file_system().Exists("/db/raft/MOVED"));
+  Crash(0);
+  Start(1);  // It knows only the former address of node 2.
+  WaitUntil("the two nodes have a quorum", [&] { return Ask(1, "GET a") == "\"1\""; });
+}
+
+CLUSTER_TEST(MembershipTest, AMovedNodeWithoutPeersDialsTheStoredAddresses) {
+  Form(3);
+  Stop(2);
+  node(2).settings.peer_port = node(2).settings.peer_port + 10;
+  node(2).settings.cluster_peers.clear();
+  Start(2);
+  AwaitVoters(3);
+  EXPECT_EQ(Ask(2, "SET a 1"), "OK");
 }
 
 }  // namespace

@@ -52,7 +52,7 @@ void SecondClusterWatch::Advance() {
     return;
   }
   const std::optional<PeerIdentity> caller = transport_.ForeignCaller();
-  if (!caller || identity_.get().awaits_peers) return;
+  if (!caller || caller->is_searching || identity_.get().awaits_peers) return;
   // The next start must listen for that cluster again before it serves any client.
   identity_.Set(&NodeIdentity::awaits_peers, true);
   context_.Fail(SecondClusterError(*caller, shard.directory));

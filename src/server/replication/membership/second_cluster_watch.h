@@ -1,6 +1,7 @@
 // Stops a node that `--cluster init` has started empty, if it turns out to be a wiped member of
 // another cluster. The members of that cluster keep dialling the node's address, but they may have
-// been down or unreachable while the node listened for them (see first_start.h).
+// been down or unreachable while the node listened for them (see first_start.h). A caller that
+// only tries an address of its cluster-peers, or of `beach cluster add`, stops nothing.
 //
 // The watch lasts until the node's own cluster gets a second member. The marker raft/ALONE carries
 // it across restarts, and goes with the log when an operator recovers or leaves the cluster.
