@@ -134,8 +134,8 @@ Status BaseScheduler::KeepBases() {
   // A node that is cut off from its cluster would repeat the upload without end.
   if (request_ && !context_.source.leads()) {
     context_.logger.Warning(
-        "the complete base has failed, and this node no longer leads: run `beach backup base` "
-        "again");
+        "the complete base has failed, and this node no longer leads: run `beach --connect ADDRESS "
+        "backup base` again");
     EndRequests();
   }
   failed_gap_end_ = facts.gap_end;

@@ -50,11 +50,12 @@ ArchiveBinding::ArchiveBinding(FileSystem& fs, std::string directory, ClusterRea
 
 Status ArchiveBinding::Open(std::string_view url) {
   State opened{.is_open = true, .place = Hash64(url)};
-  ASSIGN_OR_RETURN(const std::optional<std::string> line, kBindingFile.Read(fs_, directory_));
+  ASSIGN_OR_RETURN(view_, fs_.Enter(directory_));
+  ASSIGN_OR_RETURN(const std::optional<std::string> line, kBindingFile.Read(*view_, directory_));
   if (line) opened.record = DecodeBindingRecord(*line);
   if (line && !opened.record) logger_.Warning(kBindingFile.DamageText(directory_));
   if (opened.record) {
-    ASSIGN_OR_RETURN(const std::uint64_t inode, fs_.InodeOf(kBindingFile.PathIn(directory_)));
+    ASSIGN_OR_RETURN(const std::uint64_t inode, view_->InodeOf(kBindingFile.PathIn(directory_)));
     opened.is_moved = inode != opened.record->inode;
   }
   MutexLock lock(mu_);
@@ -116,12 +117,14 @@ Status ArchiveBinding::Check(const LogCatalog& catalog, bool is_directory) {
         Code::kBusy,
         fmt::format("{} is a copy, or belongs to a copied cluster, and {} is the archive of the "
                     "original: give a test copy another prefix or no archive; if this cluster "
-                    "replaces the original, run `beach backup base` to continue that archive",
+                    "replaces the original, run `beach --connect ADDRESS backup base --force` to "
+                    "continue that archive",
                     directory_, catalog.store().url()));
   }
   return Error(Code::kIoError,
                fmt::format("{} lacks the timeline {}, which was archived there: mount the volume "
-                           "of the archive; if its files are lost, run `beach backup base` to "
+                           "of the archive; if its files are lost, run `beach --connect ADDRESS "
+                           "backup base --force` to "
                            "start a new archive in that directory",
                            catalog.store().url(), TimelineText(timeline)));
 }
@@ -186,9 +189,9 @@ void ArchiveBinding::Save() {
 
 Status ArchiveBinding::WriteFile(BindingRecord record) const {
   // The temporary file keeps its inode when it is renamed.
-  RETURN_IF_ERROR(ReserveReplacement(fs_, directory_, kBindingFileName, 1));
-  ASSIGN_OR_RETURN(record.inode, fs_.InodeOf(kBindingFile.PathIn(directory_) + ".new"));
-  return kBindingFile.Write(fs_, directory_, EncodeBindingRecord(record));
+  RETURN_IF_ERROR(ReserveReplacement(*view_, directory_, kBindingFileName, 1));
+  ASSIGN_OR_RETURN(record.inode, view_->InodeOf(kBindingFile.PathIn(directory_) + ".new"));
+  return kBindingFile.Write(*view_, directory_, EncodeBindingRecord(record));
 }
 
 bool ArchiveBinding::is_stopped() const { return state().is_stopped(); }

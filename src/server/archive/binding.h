@@ -1,5 +1,5 @@
-// Ties a data directory to the archive that it writes. The archiving stops, until the operator asks
-// for a base, in these cases:
+// Ties a data directory to the archive that it writes. The archiving stops, until the operator
+// forces a base, in these cases:
 //
 //   1. The archive is a directory that has lost the timeline, as when its volume is not mounted.
 //   2. The node of a cluster runs from a copy of its directory, and the archive has the timeline of
@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -112,6 +113,7 @@ class ArchiveBinding {
   Status WriteFile(BindingRecord record) const;
 
   FileSystem& fs_;
+  std::shared_ptr<FileSystem> view_;  // follows a rename of the directory; is set by Open
   const std::string directory_;
   const ClusterReader cluster_;
   const Logger& logger_;

@@ -236,9 +236,14 @@ Status Backup(Call& call) {
 // Runs BEACH.ARCHIVE BASE. It is routed like a write, so that it reaches the leader of each shard.
 Status RequestArchiveBase(Call& call) {
   if (!call.Is(1, "base")) return call.NoSubcommand();
+  const bool is_forced = call.args.size() == 3 && call.Is(2, "force");
+  if (call.args.size() > 2 && !is_forced) return InvalidArgument("expected BASE or BASE FORCE");
   ArchiveView* const archive = call.shard().archive;
   if (archive == nullptr)
     return InvalidArgument("the server has no archive: set the option archive, and restart it");
+  // A scheduled request must not decide that a volume is lost, or that a copy is the original.
+  if (const ArchiveStatus status = archive->status(); status.is_stopped && !is_forced)
+    return InvalidArgument("the archive has stopped: " + status.problem);
   if (!archive->RequestCompleteBase()) return TryAgain("the archive is starting or stopping");
   return Call::Replied(call.reply.Ok());
 }
@@ -333,7 +338,7 @@ std::span<const CommandRow> EngineCommands() {
       {{"beach.compact", -1, kMaintenance, kNoKey, Compact, "[from to]", kAdmin}, {"beach", 0, "Compacts a range of keys, or all of them.", "O(b) for b bytes in the range"}},
       {{"beach.checkpoint", 2, kMaintenance, kNoKey, Checkpoint, "directory", kAdmin | kCopiesData}, {"beach", 0, "Makes a consistent copy of the database in a directory.", "O(f) for f files that it can link, and O(b) for b bytes that it must copy"}},
       {{"beach.backup", 2, kMaintenance, kNoKey, Backup, "repository", kAdmin | kCopiesData}, {"beach", 0, "Adds a backup to a repository.", "O(b) for b bytes that the repository lacks"}},
-      {{"beach.archive", 2, kWrite, kNoKey, RequestArchiveBase, "BASE", kAdmin | kOnlyReads | kNotInScripts}, {"beach", 0, "Starts the upload of a complete base to the archive.", "O(1), and O(b) in the background for b bytes in the database"}},
+      {{"beach.archive", -2, kWrite, kNoKey, RequestArchiveBase, "BASE [FORCE]", kAdmin | kOnlyReads | kNotInScripts}, {"beach", 0, "Starts the upload of a complete base to the archive. With FORCE, an archive that has stopped continues.", "O(1), and O(b) in the background for b bytes in the database"}},
       {{"beach.verify", -1, kMaintenance, kNoKey, VerifyFiles, "[DEEP]", kAdmin}, {"beach", 0, "Checks the files of the database for corruption.", "O(b) for b bytes in the database"}},
   };
   // clang-format on

@@ -324,9 +324,11 @@ ArchiveStatus ServerArchive::status() const {
 }
 
 bool ServerArchive::RequestCompleteBase() {
+  // The command demands FORCE only for a stop that the status shows.
+  const bool is_stopped = status().is_stopped;
   MutexLock lock(mu_);
   if (archiver_ == nullptr || !archiver_->RequestCompleteBase()) return false;
-  binding_->Override();
+  if (is_stopped) binding_->Override();
   return true;
 }
 

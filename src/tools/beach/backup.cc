@@ -96,11 +96,12 @@ Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Con
   return kExitDone;
 }
 
-Outcome RequestArchiveBase(const Common& common, const BackupArguments& /*arguments*/,
+Outcome RequestArchiveBase(const Common& common, const BackupArguments& arguments,
                            Console& console) {
   if (common.remote == nullptr)
     return Error(Code::kInvalidArgument, "only a running server makes a base: use --connect");
-  RETURN_IF_ERROR(common.remote->Ask({"BEACH.ARCHIVE", "BASE"}));
+  RETURN_IF_ERROR(arguments.force ? common.remote->Ask({"BEACH.ARCHIVE", "BASE", "FORCE"})
+                                  : common.remote->Ask({"BEACH.ARCHIVE", "BASE"}));
   console.WriteLine(common.json
                         ? JsonObject().Add("requested", true).Text()
                         : "requested a complete base; beach backup list shows it after its upload");

@@ -126,6 +126,9 @@ void AddBackupBase(CLI::App& parent, CommandLine& line) {
       "The base shares no object with earlier ones, so it makes a damaged archive restorable\n"
       "again. Any node of a cluster passes the request to the leaders of all shards. The command\n"
       "does not wait for the upload. beach backup list shows the base when it is complete.");
+  command.add_flag("--force", line.backup.force,
+                   "continue an archive that has stopped because its directory is empty, or "
+                   "because the cluster is a copy");
   AddBackupCommand(command, line, true, RequestArchiveBase);
 }
 

@@ -255,7 +255,8 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
     if (line.common.has_select && line.common.server.empty()) {
       throw CLI::RequiresError("--select", "--connect");
     }
-    if (line.needs_database && line.common.directory.empty()) throw CLI::RequiredError("--db");
+    if (line.needs_database && line.common.directory.empty())
+      throw CLI::RequiredError(command == "backup base" ? "--connect" : "--db");
   } catch (const CLI::Success& asked) {  // CLI11 throws this for --help, --version and --man.
     return PrintAsked(app, asked, console);
   } catch (const CLI::ParseError& e) {

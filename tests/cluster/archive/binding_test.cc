@@ -95,16 +95,20 @@ BINDING_TEST(AServerWithoutItsVolumeWritesNothingAndLaterLeavesNoGap) {
   ExpectOneTimeline(1);
 }
 
-BINDING_TEST(AnEmptiedDirectoryWaitsForABaseThatIsRequestedAfterTheLoss) {
+BINDING_TEST(AnEmptiedDirectoryWaitsForABaseThatIsForcedAfterTheLoss) {
   StartServer();
-  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE"), "OK");
+  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE FORCE"), "OK");
   WaitUntil("the base exists", [&] { return ArchiveOf(0).bases == 2; });
   for (const std::string& name : bucket.Names()) bucket.Remove(name);
   WriteSteps(0, 3);
   Pass(70'000);
+  EXPECT_THAT(Ask(0, "BEACH.ARCHIVE BASE"),
+              testing::AllOf(StartsWith("-ERR"), HasSubstr("backup base --force")));
+  EXPECT_THAT(Ask(0, "BEACH.ARCHIVE BASE NOW"), StartsWith("-ERR"));
+  Pass(10'000);
   EXPECT_TRUE(ArchiveOf(0).is_stopped);
   EXPECT_THAT(bucket.Names(), testing::IsEmpty());
-  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE"), "OK");
+  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE FORCE"), "OK");
   AwaitArchived(0);
   EXPECT_EQ(RestoredSteps(), last_step());
 }
@@ -134,7 +138,7 @@ BINDING_TEST(OldAndNewNodesWithoutTheVolumeMakeTheClusterUnhealthy) {
   AwaitHealthy();
 }
 
-BINDING_TEST(ACopiedClusterAndItsNewNodesWriteNothingUntilABaseIsRequested) {
+BINDING_TEST(ACopiedClusterAndItsNewNodesWriteNothingUntilABaseIsForced) {
   StartCopiedCluster();
   Start(AddNode());
   AwaitVoters(4);
@@ -143,12 +147,14 @@ BINDING_TEST(ACopiedClusterAndItsNewNodesWriteNothingUntilABaseIsRequested) {
   TransferTo(*this, 3);
   ASSERT_EQ(Ask(3, "CONFIG SET archive-keep 1h"), "OK");
   WriteSteps(3, 5);
-  Pass(30'000);
+  Pass(15'000);
+  EXPECT_THAT(Ask(0, "BEACH.ARCHIVE BASE"), HasSubstr("is a copy"));
+  Pass(15'000);
   EXPECT_TRUE(bucket.Objects() == original);
   EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"),
-              testing::AllOf(StartsWith("\"Not healthy"), HasSubstr("beach backup base")));
+              testing::AllOf(StartsWith("\"Not healthy"), HasSubstr("backup base --force")));
 
-  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE"), "OK");
+  ASSERT_EQ(Ask(0, "BEACH.ARCHIVE BASE FORCE"), "OK");
   AwaitHealthy();
   for (int i = 0; i < 4; ++i) Stop(i);
   for (int i = 0; i < 4; ++i) Start(i);

@@ -106,8 +106,9 @@ for node in 1 2 3; do
 done
 write_until reports 'is a copy'
 exits 1 'stopped archiving' beach_at 1 cluster status
+exits 2 'is a copy' beach_at 2 backup base
 [ "$(objects)" = "$before" ] || fail "the copy has changed the archive"
-await beach_at 2 backup base
+await beach_at 2 backup base --force
 exits 0 . beach_at 1 cluster status --wait 90 --voters 3
 await has_no_lag
 for node in 1 2 3; do stop_node "$node"; done
