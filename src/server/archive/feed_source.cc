@@ -66,17 +66,19 @@ Result<TimelineHome> FeedSource::FindHome() const {
   TimelineHome home;
   home.directory = directory_;
   ASSIGN_OR_RETURN(home.database, ReadDatabaseUuid(served_));
-  ASSIGN_OR_RETURN(home.directory_inode, served_.fs().InodeOf(directory_));
-  ASSIGN_OR_RETURN(home.identity_inode,
-                   served_.fs().InodeOf(JoinPath(served_.path(), kIdentityName)));
+  ASSIGN_OR_RETURN(home.directory_inode, view_->InodeOf(directory_));
+  ASSIGN_OR_RETURN(home.identity_inode, view_->InodeOf(JoinPath(served_.path(), kIdentityName)));
   return home;
 }
 
 Result<SourceIdentity> FeedSource::EstablishTimeline() {
+  if (view_ == nullptr) {
+    ASSIGN_OR_RETURN(view_, served_.fs().Enter(directory_));
+  }
   ASSIGN_OR_RETURN(const TimelineHome home, FindHome());
-  ASSIGN_OR_RETURN(const std::optional<std::uint64_t> stored, ReadTimelineFile(served_.fs(), home));
+  ASSIGN_OR_RETURN(const std::optional<std::uint64_t> stored, ReadTimelineFile(*view_, home));
   if (stored) return SourceIdentity{.timeline = *stored, .database = home.database};
-  ASSIGN_OR_RETURN(const bool had_timeline, HasTimelineFile(served_.fs(), directory_));
+  ASSIGN_OR_RETURN(const bool had_timeline, HasTimelineFile(*view_, directory_));
   ASSIGN_OR_RETURN(const std::uint64_t timeline, StoreNewTimeline(home));
   if (had_timeline) {
     logger_.Warning("the archive starts the new timeline " + TimelineText(timeline) + ", because " +
@@ -89,7 +91,7 @@ Result<SourceIdentity> FeedSource::EstablishTimeline() {
 
 Result<std::uint64_t> FeedSource::StoreNewTimeline(const TimelineHome& home) {
   const std::uint64_t timeline = std::max<std::uint64_t>(environment_.Seed(), 1);
-  RETURN_IF_ERROR(WriteTimelineFile(served_.fs(), home, timeline));
+  RETURN_IF_ERROR(WriteTimelineFile(*view_, home, timeline));
   return timeline;
 }
 
@@ -108,7 +110,7 @@ std::optional<SourceIdentity> FeedSource::identity() {
 
 Status FeedSource::LimitRetention(std::uint64_t buffer_bytes, std::uint64_t reserve_bytes) {
   const ChangeFeedStats stats = db_->GetChangeFeedStats();
-  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, served_.fs().FreeSpace(directory_));
+  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, view_->FreeSpace(directory_));
   // A limit of 0 would turn the feed off.
   const std::uint64_t limit = std::max<std::uint64_t>(
       UnarchivedBytesMax(buffer_bytes, {free_bytes, stats.retained_bytes, reserve_bytes}), 1);

@@ -73,6 +73,7 @@ class FeedSource final : public LogSource {
   const ServedDb& served_;
   const std::shared_ptr<Db> db_;
   const std::string directory_;
+  std::shared_ptr<FileSystem> view_;  // follows a rename of the directory; is set before identity_
   Environment& environment_;
   const Logger& logger_;
 

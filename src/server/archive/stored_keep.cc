@@ -31,12 +31,14 @@ StoredKeep::StoredKeep(Environment& environment, const Logger& logger, Options o
       memory_{.flag = flag_} {}
 
 Status StoredKeep::Open() {
-  ASSIGN_OR_RETURN(const std::optional<std::string> line,
-                   kKeepFile.Read(environment_.file_system(), directory_));
+  ASSIGN_OR_RETURN(const std::shared_ptr<FileSystem> view,
+                   environment_.file_system().Enter(directory_));
+  ASSIGN_OR_RETURN(const std::optional<std::string> line, kKeepFile.Read(*view, directory_));
   const auto numbers = line ? kKeepFile.Decode(*line, 3) : std::nullopt;
   if (line && !numbers) logger_.Warning(kKeepFile.DamageText(directory_));
   {
     MutexLock file_lock(file_mu_);
+    view_ = view;
     if (numbers) saved_ = Memory{(*numbers)[0], (*numbers)[1], (*numbers)[2]};
     MutexLock lock(mu_);
     // Without a memory, the flag counts as unchanged.
@@ -74,10 +76,9 @@ void StoredKeep::Save() {
     memory = memory_;
   }
   // A node that has not learned the value may still wait for a cluster, in an empty directory.
-  if (saved_ == memory || (cluster_ && memory.nanos == 0)) return;
-  const Status written =
-      kKeepFile.Write(environment_.file_system(), directory_,
-                      kKeepFile.Encode({memory.flag, memory.nanos, memory.set_ms}));
+  if (view_ == nullptr || saved_ == memory || (cluster_ && memory.nanos == 0)) return;
+  const Status written = kKeepFile.Write(
+      *view_, directory_, kKeepFile.Encode({memory.flag, memory.nanos, memory.set_ms}));
   if (written.ok()) saved_ = memory;
   if (!std::exchange(save_fails_, !written.ok()) && !written.ok())
     logger_.Warning("cannot remember archive-keep yet: " + written.error().message());

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -116,6 +117,8 @@ class StoredKeep {
   const std::function<bool()> is_sharded_;
 
   Mutex file_mu_;
+  // This view follows a rename of the directory. It is null before Open.
+  std::shared_ptr<FileSystem> view_ GUARDED_BY(file_mu_);
   std::optional<Memory> saved_ GUARDED_BY(file_mu_);
   bool save_fails_ GUARDED_BY(file_mu_) = false;
 

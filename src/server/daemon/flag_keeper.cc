@@ -151,7 +151,8 @@ Status FlagKeeper::ReadMemory() {
   if (!database_.empty()) return OkStatus();
   const service::Shard& root = service_.shard();
   ASSIGN_OR_RETURN(std::string database, archive::ReadDatabaseUuid(root.db));
-  Result<std::optional<RememberedFlags>> read = ReadFlagFile(root.db.fs(), root.directory);
+  ASSIGN_OR_RETURN(view_, root.db.fs().Enter(root.directory));
+  Result<std::optional<RememberedFlags>> read = ReadFlagFile(*view_, root.directory);
   if (!read.ok()) {
     if (read.error().code() != Code::kCorruption) return read.error();
     service_.logger.Warning(read.error().message() + "; all flags count as unchanged");
@@ -167,7 +168,7 @@ Status FlagKeeper::Remember(const service::OptionMap& flags) {
   if (std::exchange(remembered_, flags) != flags) is_file_outdated_ = true;
   if (!is_file_outdated_) return OkStatus();
   const service::Shard& root = service_.shard();
-  RETURN_IF_ERROR(WriteFlagFile(root.db.fs(), root.directory, {database_, flags}));
+  RETURN_IF_ERROR(WriteFlagFile(*view_, root.directory, {database_, flags}));
   is_file_outdated_ = false;
   return OkStatus();
 }

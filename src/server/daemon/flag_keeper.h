@@ -55,7 +55,7 @@ class FlagKeeper {
   net::Network& network_;
   service::StoredOptions& options_ = service_.shard().stored_options;
 
-  // The thread uses the next seven fields while it exists.
+  // The thread uses the next eight fields while it exists.
   bool is_settled_ = false;
   bool has_logged_ = false;            // the differences from the present flags
   bool has_unwritten_values_ = false;  // The values in force may differ from the records.
@@ -63,6 +63,7 @@ class FlagKeeper {
   std::uint64_t next_warning_at_ = 0;
   std::string database_;  // the UUID, or empty until the memory is read
   std::optional<service::OptionMap> remembered_;
+  std::shared_ptr<FileSystem> view_;  // follows a rename of the directory
 
   std::atomic<bool> stopping_{false};
   std::unique_ptr<net::Poller> timer_;
