@@ -56,7 +56,8 @@ int ExitCodeFor(const Error& error) {
 }
 
 // Returns the remedy for damage in the data directory, or nothing if the error names its own.
-std::string RemedyFor(const Error& error, const std::string& directory) {
+std::string RemedyFor(const Error& error, const service::Settings& settings) {
+  const std::string& directory = settings.dir;
   const auto says = [&](const std::string& text) {
     return error.message().find(text) != std::string::npos;
   };
@@ -70,6 +71,13 @@ std::string RemedyFor(const Error& error, const std::string& directory) {
   if (has(kRestoringName) && !has(kCurrentName)) return {};
   if (has(kNodeName))
     return "; if the other nodes have a quorum, run: beach cluster rejoin " + directory;
+  if (!settings.archive.empty()) {
+    return fmt::format(
+        "; the archive may have the lost writes, so first try: beach backup restore {} NEW; "
+        "otherwise save what can be read with `beach salvage {} NEW`, and give that new database "
+        "another archive prefix",
+        settings.archive, directory);
+  }
   if (says("beach salvage " + directory)) return {};
   return "; restore a backup, or save what can be read: beach salvage " + directory + " NEW";
 }
@@ -322,7 +330,7 @@ Result<int> RunInvocation(std::string_view program, const std::vector<std::strin
   Daemon daemon(invocation, limits, settings);
   const Status ran = daemon.Run(access, background);
   if (ran.ok()) return 0;
-  const std::string reason = ran.ToString() + RemedyFor(ran.error(), settings.dir);
+  const std::string reason = ran.ToString() + RemedyFor(ran.error(), settings);
   daemon.logger().Log(LogLevel::kError, reason);
   // The terminal or the journal should show the reason too.
   if (!settings.log_file.empty()) return Error(ran.error().code(), reason);

@@ -38,6 +38,7 @@ std::string ReportAsJson(const SalvageReport& report) {
   return JsonObject()
       .Add("complete", report.complete())
       .Add("keys", report.keys)
+      .Add("internal_records", report.internal_records)
       .Add("entries", report.entries)
       .Add("tables", report.tables)
       .Add("blocks", report.blocks)
@@ -66,11 +67,14 @@ void Print(const SalvageReport& report, const std::string& destination, Console&
   for (const std::string& why : report.may_reappear) {
     console.WriteLine("deleted or older data may reappear: " + why);
   }
-  console.WriteLine(fmt::format(
-      "{}: {} in {}, out of {} of {} and {}",
-      report.complete() ? "complete" : "with " + Counted(report.losses.size(), "loss"),
-      Counted(report.keys, "key"), Readable(destination), Counted(report.entries, "entry"),
-      Counted(report.tables, "table"), Counted(report.logs, "log")));
+  std::string copied = Counted(report.keys, "key");
+  if (report.internal_records != 0)
+    copied += " and " + Counted(report.internal_records, "internal record");
+  console.WriteLine(
+      fmt::format("{}: {} in {}, out of {} of {} and {}",
+                  report.complete() ? "complete" : "with " + Counted(report.losses.size(), "loss"),
+                  copied, Readable(destination), Counted(report.entries, "entry"),
+                  Counted(report.tables, "table"), Counted(report.logs, "log")));
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "kv/expiry.h"
 #include "kv/internal_key.h"
 #include "kv/reference.h"
+#include "service/keyspace.h"
 
 namespace beachdb::tools {
 namespace {
@@ -128,6 +129,7 @@ class Destination {
       RETURN_IF_ERROR(batch_.PutExpiring(key_, value, expiry));
     }
     ++counts_.keys;
+    if (!service::IsClientKey(key_)) ++counts_.internal_records;
     return batch_.bytes().size() < kBytesAtOnce ? OkStatus() : Commit();
   }
   Status Commit() {

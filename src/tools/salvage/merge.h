@@ -31,7 +31,8 @@ struct MergeSources {
 
 struct MergeCounts {
   std::uint64_t keys = 0;                 // the keys that were written
-  std::uint64_t unreferenced_values = 0;  // those of them that were written without a reference
+  std::uint64_t internal_records = 0;     // those of them that a server keeps for itself
+  std::uint64_t unreferenced_values = 0;  // those that were written without a reference
 };
 
 // Runs the merge, and reports each reference without a readable value to `lost`. The writes to `db`

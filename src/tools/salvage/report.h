@@ -37,6 +37,7 @@ struct SalvageReport {
   std::uint64_t blocks = 0;
   std::uint64_t entries = 0;  // entries read, including old versions, tombstones and large values
   std::uint64_t keys = 0;     // keys written to the new database
+  std::uint64_t internal_records = 0;  // the records of a server that were written beside them
 
   bool complete() const { return losses.empty(); }
 };

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "archive/timeline_file.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/db.h"
@@ -64,7 +65,8 @@ Status WriteDatabase(const SalvageOptions& options, const std::string& directory
     if (options.progress) options.progress(done, report.entries);
   };
   ASSIGN_OR_RETURN(const MergeCounts counts, MergeInto(db, std::move(sources), lost, progress));
-  report.keys = counts.keys;
+  report.keys = counts.keys - counts.internal_records;
+  report.internal_records = counts.internal_records;
   if (counts.unreferenced_values > 0) {
     report.may_reappear.push_back(fmt::format(
         "large values were copied for {} of the keys in lost parts: such a key may have been "
@@ -163,6 +165,13 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
     report.notes.emplace_back(
         "the source belongs to a cluster member: writes that are only in its Raft log are not "
         "copied, and beach cluster rejoin fetches intact data from the other members");
+  }
+  // The check is only advice, so a failing disk must not end the salvage here.
+  if (const Result<bool> archived = archive::HasTimelineFile(fs, options.source);
+      archived.ok() && *archived) {
+    report.notes.emplace_back(
+        "the source has an archive, from which beach backup restore may bring back more; the copy "
+        "is a new database, so its server needs another archive prefix");
   }
   ASSIGN_OR_RETURN(SalvageSource source, SalvageSource::Look(fs, path, report));
   LostValues lost(source, report);

@@ -33,6 +33,7 @@ start_ms=$(curl --silent "http://127.0.0.1:$http_port/status" | jq .archive.rest
 check "the start in INFO is rounded up" "*archive_restorable_from_time:$(((start_ms + 999) / 1000))?*" \
   redis-cli -p "$port" INFO persistence
 check "a base needs a server" "*use --connect*<exit 2>" beach --db db backup base
+check "and says so without a database too" "*--connect is required*<exit 2>" beach backup base
 check "a base on request" "requested a complete base*" beach --connect "127.0.0.1:$port" backup base
 await_line log 'has base 2'
 lint_metrics() { curl --silent --fail "http://127.0.0.1:$http_port/metrics" | promtool check metrics; }
@@ -74,5 +75,30 @@ stop_beachd
 check "an empty server refuses to start" "*beach backup restore *backup*<exit 2>" \
   timeout 60 beachd --dir empty --archive backup --bind 127.0.0.1 --port 0 --http-port off
 check "and leaves its directory ready for the restore" "restored *" beach backup restore backup empty --timeline "$original"
+
+: > renamed.toml
+start_beachd log --dir before --archive second --config renamed.toml
+await_line log 'has base 1'
+mv before after
+check "a change after a rename" OK redis-cli -p "$port" CONFIG SET archive-keep 90d
+check "is remembered in the open directory" "* $((90 * 86400 * 10 ** 9)) *" cat after/ARCHIVE_KEEP
+echo 'maxmemory = "1gb"' > renamed.toml
+kill -HUP "$server"
+await_line after/BEACHD-FLAGS '1gb\|1073741824'
+check "a hash" 2 redis-cli -p "$port" HSET shell a 1 b 2
+until mapfile -t answer < <(redis-cli -p "$port" BEACH.ARCHIVED 0) && [ "${answer[3]}" = 0 ]; do :; done
+check "nothing misses the old path" "0 <exit 1>" grep -c "No such file" log
+stop_beachd KILL || true
+
+rm after/*.wal
+check "the refusal for a missing WAL names the archive" "*beach backup restore *second NEW*another archive prefix*<exit 3>" \
+  timeout 60 beachd --dir after --archive second --bind 127.0.0.1 --port 0 --http-port off
+check "that restore has the write" "restored *" beach backup restore second whole
+start_beachd log --dir whole --archive second
+await_line log 'has base 1'
+check "and archives to the same prefix" 2 redis-cli -p "$port" HLEN shell
+stop_beachd
+check "salvage names the archive, and counts the keys of clients" "*another archive prefix*: 1 key and * internal records in *" \
+  beach salvage whole saved
 
 [ "$failures" -eq 0 ]
