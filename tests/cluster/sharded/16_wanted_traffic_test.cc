@@ -41,6 +41,11 @@ std::uint64_t BytesOfFlood(ShardedCluster& sim, const std::string& command) {
 
 SHARDED_TEST(WantedTrafficTest, ANodeGetsOnlyTheMessagesOfItsSubscribers) {
   FormFixed();
+  // A former leader serves an abandoned subscription until its shard has been awake for a while.
+  for (int n = 0; n < 60; ++n) {
+    ASSERT_EQ(Ask(0, fmt::format("SET {} 1", KeyIn(4, "awake"))), "OK");
+    Pass(100);
+  }
   EXPECT_EQ(Ask(0, "CONFIG SET notify-keyspace-events K$"), "OK");
   EXPECT_LT(BytesOfFlood(*this, "PUBLISH a {}"), kFloodBytes / 4);
   RespClient client = Connect(kOutsider);
