@@ -8,12 +8,11 @@
 // Thread safety: an Error is immutable, so it and its copies may be read from any thread.
 #pragma once
 
-#include <cassert>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
-#include <variant>
 
 namespace beachdb {
 
@@ -34,14 +33,30 @@ enum class Code : unsigned char {
 // Returns a readable name for `code`, such as "corruption" or "I/O error".
 [[nodiscard]] std::string_view CodeName(Code code);
 
-// An error code with a message. It is cheap to move and to copy, because copies share the message.
+template <typename T>
+class Result;
+
+// An error code with a message. It is one pointer, and its copies share the message. Errors are
+// rare and almost every function can return one, so the code that handles them is not inline.
 class [[nodiscard]] Error {
  public:
-  Error(Code code, std::string message)
-      : code_(code), message_(std::make_shared<const std::string>(std::move(message))) {}
+  [[gnu::cold]] Error(Code code, std::string message);
+  Error(const Error& other) noexcept : details_(other.details_) {
+    if (details_ != nullptr) Retain(details_);
+  }
+  // Afterwards, `other` may only be assigned or destroyed.
+  Error(Error&& other) noexcept : details_(std::exchange(other.details_, nullptr)) {}
+  Error& operator=(const Error& other) noexcept { return *this = Error(other); }
+  Error& operator=(Error&& other) noexcept {
+    const Error previous(std::exchange(details_, std::exchange(other.details_, nullptr)));
+    return *this;
+  }
+  ~Error() {
+    if (details_ != nullptr) Release(details_);
+  }
 
-  Code code() const { return code_; }
-  const std::string& message() const { return *message_; }
+  Code code() const;
+  const std::string& message() const;
 
   // Returns the code's name and the message, as in "corruption: 000007.sst: footer: bad magic".
   std::string ToString() const;
@@ -51,8 +66,18 @@ class [[nodiscard]] Error {
   Error WithContext(std::string_view context) const;
 
  private:
-  Code code_;
-  std::shared_ptr<const std::string> message_;
+  template <typename T>
+  friend class Result;
+  struct Details;
+
+  // A Result that has succeeded holds an Error without details.
+  explicit Error(Details* details) : details_(details) {}
+  [[gnu::cold]] static void Retain(Details* details) noexcept;
+  [[gnu::cold]] static void Release(Details* details) noexcept;
+  // Ends the process, because the caller has asked a Result for the part that it does not hold.
+  [[noreturn, gnu::cold]] static void AbortOnWrongAccess(const Details* details);
+
+  Details* details_;
 };
 
 // Holds either a value of type T or an Error. Check ok() before you access either one.
@@ -61,41 +86,82 @@ class [[nodiscard]] Result {
  public:
   // The constructors are implicit so that a function can write `return value;` or `return
   // Error(...);`.
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}      // NOLINT(*-explicit-*)
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}  // NOLINT(*-explicit-*)
+  Result(T value) : value_(std::move(value)) {}      // NOLINT(*-explicit-*)
+  Result(Error error) : error_(std::move(error)) {}  // NOLINT(*-explicit-*)
 
-  bool ok() const { return state_.index() == 0; }
+  Result(const Result& other) requires std::is_copy_constructible_v<T> { Assign(other); }
+  Result(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T>) {
+    Assign(std::move(other));
+  }
+  Result& operator=(const Result& other) requires std::is_copy_constructible_v<T> {
+    return *this = Result(other);
+  }
+  Result& operator=(Result&& other) noexcept(
+      std::is_nothrow_move_constructible_v<T>&& std::is_nothrow_move_assignable_v<T>) {
+    if (!ok()) {
+      Assign(std::move(other));
+    } else if (other.ok()) {
+      value_ = std::move(other.value_);
+    } else {
+      std::destroy_at(std::addressof(value_));
+      error_ = other.error_;
+    }
+    return *this;
+  }
+  ~Result() {
+    if (ok()) std::destroy_at(std::addressof(value_));
+  }
+
+  bool ok() const { return error_.details_ == nullptr; }
   // Call ok() instead. A conversion to bool is forbidden because, for Result<bool>, it could mean
   // either the success of the call or the returned value.
   explicit operator bool() const = delete;
 
   // These accessors return the value. REQUIRES: ok().
-  T& value() & { return *Checked(std::get_if<0>(&state_)); }
-  const T& value() const& { return *Checked(std::get_if<0>(&state_)); }
-  T&& value() && { return std::move(*Checked(std::get_if<0>(&state_))); }
+  T& value() & {
+    if (!ok()) Error::AbortOnWrongAccess(error_.details_);
+    return value_;
+  }
+  const T& value() const& {
+    if (!ok()) Error::AbortOnWrongAccess(error_.details_);
+    return value_;
+  }
+  T&& value() && { return std::move(value()); }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
-  T&& operator*() && { return std::move(*this).value(); }
+  T&& operator*() && { return std::move(value()); }
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
 
   // Returns the error. REQUIRES: !ok().
-  const Error& error() const { return *Checked(std::get_if<1>(&state_)); }
+  const Error& error() const {
+    if (ok()) Error::AbortOnWrongAccess(nullptr);
+    return error_;
+  }
 
   // Returns this result. If it holds an error, `context` is prepended to the message.
   Result WithContext(std::string_view context) && {
     if (ok()) return std::move(*this);
-    return error().WithContext(context);
+    return error_.WithContext(context);
   }
 
  private:
-  template <typename P>
-  static P* Checked(P* held) {
-    assert(held != nullptr);
-    return held;
+  // Takes the state of `other`. The error is always copied, because a Result without an error
+  // counts as holding a value. REQUIRES: no value exists in this object.
+  template <typename Other>
+  void Assign(Other&& other) {
+    if (other.ok()) {
+      std::construct_at(std::addressof(value_), std::forward<Other>(other).value_);
+      error_ = Error(nullptr);
+    } else {
+      error_ = other.error_;
+    }
   }
 
-  std::variant<T, Error> state_;
+  Error error_{nullptr};
+  union {
+    T value_;  // exists if ok()
+  };
 };
 
 // The result of a call that returns no value: either success or an Error. Success needs no
@@ -104,29 +170,28 @@ template <>
 class [[nodiscard]] Result<void> {
  public:
   Result() = default;
-  Result(Error error)  // NOLINT(*-explicit-*): implicit, as above
-      : error_(std::make_shared<const Error>(std::move(error))) {}
+  Result(Error error) : error_(std::move(error)) {}  // NOLINT(*-explicit-*): implicit, as above
 
-  bool ok() const { return error_ == nullptr; }
+  bool ok() const { return error_.details_ == nullptr; }
   explicit operator bool() const = delete;
 
   // Returns the error. REQUIRES: !ok().
   const Error& error() const {
-    assert(error_ != nullptr);
-    return *error_;
+    if (ok()) Error::AbortOnWrongAccess(nullptr);
+    return error_;
   }
 
   // Returns "ok", or the error's ToString().
-  std::string ToString() const { return ok() ? "ok" : error_->ToString(); }
+  std::string ToString() const { return ok() ? "ok" : error_.ToString(); }
 
   // Returns this status. If it holds an error, `context` is prepended to the message.
   Result WithContext(std::string_view context) && {
-    if (ok()) return std::move(*this);
-    return error_->WithContext(context);
+    if (ok()) return {};
+    return error_.WithContext(context);
   }
 
  private:
-  std::shared_ptr<const Error> error_;
+  Error error_{nullptr};
 };
 
 using Status = Result<void>;

@@ -3,6 +3,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include <gtest/gtest.h>
@@ -52,6 +53,36 @@ TEST(ResultTest, AResultHoldsMoveOnlyValuesAndBooleans) {
   const Result<bool> no = false;
   ASSERT_TRUE(no.ok());
   EXPECT_FALSE(*no);
+}
+
+static_assert(sizeof(Status) == sizeof(void*));
+static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
+static_assert(std::is_nothrow_move_constructible_v<Result<std::string>>);
+
+TEST(ResultTest, EveryAssignmentLeavesOneValueOrOneError) {
+  using Held = Result<std::shared_ptr<int>>;
+  const auto value = std::make_shared<int>(7);
+  const auto make = [&](bool ok) { return ok ? Held(value) : Held(SomeError()); };
+  for (const bool was_ok : {false, true}) {
+    for (const bool is_ok : {false, true}) {
+      const Held source = make(is_ok);
+      Held copied = make(was_ok);
+      Held moved = make(was_ok);
+      copied = source;
+      moved = Held(source);
+      EXPECT_EQ(value.use_count(), is_ok ? 4 : 1);
+      for (const Held* target : {&copied, &moved}) {
+        ASSERT_EQ(target->ok(), is_ok);
+        EXPECT_TRUE(is_ok ? **target == value : target->error().message() == "footer: bad magic");
+      }
+    }
+  }
+  EXPECT_EQ(value.use_count(), 1);
+}
+
+TEST(ResultDeathTest, TheValueOfAnErrorEndsTheProcessWithTheMessage) {
+  EXPECT_DEATH((void)Result<int>(SomeError()).value(), "check ok.* footer: bad magic");
+  EXPECT_DEATH((void)OkStatus().error(), "successful result");
 }
 
 Result<int> Half(int n) {
