@@ -1,4 +1,4 @@
-# Writes OUT, a C++ source that defines WebFiles (src/server/inspector/web_files.h) with the files
+# Writes OUT, a C++ source that defines WebFiles (src/server/inspection/inspector/web_files.h) with the files
 # in FOLDER. Run it with cmake -P.
 set(type.html "text/html; charset=utf-8")
 set(type.js "text/javascript; charset=utf-8")

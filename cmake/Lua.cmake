@@ -1,11 +1,11 @@
 # Defines beachdb_pkg_lua, a static library of Lua 5.1.5 with the patches in
-# src/server/scripts/lua_patches. Debian's cjson and bitop link no Lua of their own, so they call
+# src/server/requests/scripts/lua_patches. Debian's cjson and bitop link no Lua of their own, so they call
 # this one. PrepareLua.cmake looks for cargo at build time, so all targets that do not use the layer
 # scripts build without it.
 
 set(lua_folder "${PROJECT_BINARY_DIR}/lua")
-set(lua_crate "${PROJECT_SOURCE_DIR}/src/server/consensus/shim")
-set(lua_patch_folder "${PROJECT_SOURCE_DIR}/src/server/scripts/lua_patches")
+set(lua_crate "${PROJECT_SOURCE_DIR}/src/server/raft/consensus/shim")
+set(lua_patch_folder "${PROJECT_SOURCE_DIR}/src/server/requests/scripts/lua_patches")
 file(GLOB lua_patches CONFIGURE_DEPENDS "${lua_patch_folder}/*.patch")
 set(lua_outputs lua_all.c lua.hpp lua.h luaconf.h lauxlib.h lualib.h)
 list(TRANSFORM lua_outputs PREPEND "${lua_folder}/")

@@ -1,4 +1,4 @@
-# Defines beachdb_pkg_raft, the static library of the Rust crate in src/server/consensus/shim.
+# Defines beachdb_pkg_raft, the static library of the Rust crate in src/server/raft/consensus/shim.
 # RunCargo.cmake looks for the Rust tools at build time, so all targets that do not use the layer
 # consensus configure and build without them.
 
@@ -13,7 +13,7 @@ set(BEACHDB_CARGO_TARGET_DIR "${cargo_target_dir}" CACHE PATH
 
 add_library(beachdb_pkg_raft INTERFACE)
 
-set(shim_folder "${PROJECT_SOURCE_DIR}/src/server/consensus/shim")
+set(shim_folder "${PROJECT_SOURCE_DIR}/src/server/raft/consensus/shim")
 set(shim_library "${PROJECT_BINARY_DIR}/libbeachdb_raft_shim.a")
 file(GLOB shim_sources CONFIGURE_DEPENDS "${shim_folder}/Cargo.*" "${shim_folder}/src/*.rs")
 add_custom_command(OUTPUT "${shim_library}"

@@ -12,7 +12,7 @@ add_custom_command(OUTPUT "${web_files}"
   COMMENT "Building the page of the inspector" VERBATIM)
 
 add_library(beachdb_web_files STATIC "${web_files}")
-target_include_directories(beachdb_web_files PRIVATE "${PROJECT_SOURCE_DIR}/src/server")
+target_include_directories(beachdb_web_files PRIVATE "${PROJECT_SOURCE_DIR}/src/server/inspection")
 target_compile_features(beachdb_web_files PRIVATE cxx_std_20)
 target_compile_options(beachdb_web_files PRIVATE -Wno-overlength-strings)
 target_link_libraries(beachdb_inspector PRIVATE beachdb_web_files)

@@ -35,7 +35,7 @@ function(beachdb_fuzz_target name)
 endfunction()
 
 add_library(beachdb_memory_records STATIC
-            "${PROJECT_SOURCE_DIR}/src/server/types/memory_records_test_util.cc")
+            "${PROJECT_SOURCE_DIR}/src/server/data/types/memory_records_test_util.cc")
 beachdb_test_code(beachdb_memory_records)
 target_link_libraries(beachdb_memory_records PUBLIC beachdb_types)
 

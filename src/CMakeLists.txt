@@ -26,7 +26,7 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
   endforeach()
 endforeach()
 
-target_sources(search_test PRIVATE server/types/memory_records_test_util.cc)
+target_sources(search_test PRIVATE server/data/types/memory_records_test_util.cc)
 
 # c_test replaces operator new, so it cannot also link the one of Clang's thread sanitizer.
 if(BEACHDB_SANITIZE STREQUAL "thread")

@@ -1,5 +1,5 @@
 // Checks the rules that the code around the consensus core must keep. The rules that the core's
-// shim keeps by itself are tested in src/server/consensus/core_test.cc.
+// shim keeps by itself are tested in src/server/raft/consensus/core_test.cc.
 #include <map>
 #include <set>
 #include <string>

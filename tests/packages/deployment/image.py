@@ -88,7 +88,7 @@ def package_volumes() -> list[str]:
     """Returns options that provide the packages of cargo and npm, because the base lacks their settings."""
     cargo, web = BUILD / "cargo", BUILD / "web-packages"
     environment = os.environ | {"PATH": f"{os.environ['PATH']}:{Path.home()}/.cargo/bin"}
-    manifest = ROOT / "src/server/consensus/shim/Cargo.toml"
+    manifest = ROOT / "src/server/raft/consensus/shim/Cargo.toml"
     vendor = ["cargo", "vendor", "--frozen", "--respect-source-config", "--manifest-path", str(manifest)]
     run(*vendor, cargo / "crates", env=environment)
     (cargo / "config.toml").write_text(

@@ -140,7 +140,7 @@ class Checker {
       bool is_group = false;
       for (const auto& [layer, folder] : folders_) {
         is_layer |= folder == path;
-        is_group |= folder.parent_path() == path;
+        is_group |= StartsWithFolder(folder, path);
       }
       if (path == "src/CMakeLists.txt") continue;
       if (is_group) {
@@ -221,7 +221,23 @@ class Checker {
     return name.substr(name.find('/') + 1);
   }
 
+  // Returns the folder that holds `layer`. A layer that lies beside such folders counts as one.
+  std::string GroupOf(const std::string& layer) const {
+    const fs::path group = folders_.at(layer).parent_path();
+    const bool holds_groups = std::ranges::any_of(folders_, [&](const auto& other) {
+      return StartsWithFolder(other.second.parent_path(), group);
+    });
+    return holds_groups ? folders_.at(layer) : group;
+  }
+
   void CheckCircles() {
+    for (const auto& [layer, below] : plan_) {
+      for (const std::string& lower : below) {
+        if (!folders_.contains(lower) || GroupOf(lower) == GroupOf(layer)) continue;
+        std::vector<std::string>& targets = graph_[GroupOf(layer)];
+        if (std::ranges::count(targets, GroupOf(lower)) == 0) targets.push_back(GroupOf(lower));
+      }
+    }
     std::vector<std::string> trail;
     for (const auto& [file, targets] : graph_) Visit(file, trail);
   }
@@ -247,7 +263,7 @@ class Checker {
   std::map<std::string, std::set<std::string>> plan_;      // the layers that each layer may include
   std::map<std::string, fs::path> folders_;                // the folder of each layer
   std::set<std::string> below_net_;                        // all layers if net does not exist
-  std::map<std::string, std::vector<std::string>> graph_;  // the quoted includes of each file
+  std::map<std::string, std::vector<std::string>> graph_;  // what each file or group includes
   std::set<std::string> visited_;
   std::vector<std::string> complaints_;
 };

@@ -1,4 +1,4 @@
-// Lua scripts in a whole server. src/server/scripts/interpreter_test.cc tests the sandbox.
+// Lua scripts in a whole server. src/server/requests/scripts/interpreter_test.cc tests the sandbox.
 #include <string>
 
 #include "service/evaluator.h"
