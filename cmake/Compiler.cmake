@@ -27,13 +27,6 @@ foreach(language C CXX)
   set(CMAKE_${language}_FLAGS_RELEASE "-O3")
   set(CMAKE_${language}_FLAGS_RELWITHDEBINFO "-O1 -g1")
 endforeach()
-# A release has function names and line numbers, which beachdb_split_debug_symbols moves out of it.
-if(PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL "Release")
-  set(BEACHDB_SPLIT_DEBUG_SYMBOLS ON)
-  add_compile_options(-g1)
-else()
-  set(BEACHDB_SPLIT_DEBUG_SYMBOLS OFF)
-endif()
 add_compile_definitions(BEACHDB_VERSION="${PROJECT_VERSION}")
 
 # Use the same portable instruction set on every machine and in every build, so that bugs do not
@@ -197,18 +190,5 @@ function(beachdb_precompile_headers target kind)
     set_property(GLOBAL PROPERTY beachdb_precompiled_${kind} ${target})
     target_precompile_headers(${target} PRIVATE <algorithm> <atomic> <chrono> <deque> <functional>
       <map> <memory> <mutex> <optional> <set> <span> <string> <vector> <fmt/format.h> ${ARGN})
-  endif()
-endfunction()
-
-# In a release, moves the debug symbols of a program or shared library into the folder .debug beside
-# it, where gdb and perf look for them.
-function(beachdb_split_debug_symbols target)
-  if(BEACHDB_SPLIT_DEBUG_SYMBOLS)
-    set(folder "$<TARGET_FILE_DIR:${target}>/.debug")
-    set(symbols "${folder}/$<TARGET_FILE_NAME:${target}>.debug")
-    add_custom_command(TARGET ${target} POST_BUILD VERBATIM
-      COMMAND ${CMAKE_COMMAND} -E make_directory "${folder}"
-      COMMAND ${CMAKE_OBJCOPY} --only-keep-debug $<TARGET_FILE:${target}> "${symbols}"
-      COMMAND ${CMAKE_OBJCOPY} --strip-debug "--add-gnu-debuglink=${symbols}" $<TARGET_FILE:${target}>)
   endif()
 endfunction()

@@ -10,8 +10,7 @@
 #   share/man, share/*completion*              manual pages and shell completions
 #
 # The install components are runtime (needed to run a linked program), dev (needed to link one),
-# tools and server. The component debug has the debug symbols of a release, and is installed only on
-# request. tests/packages/install/ builds external projects against the installed files.
+# tools and server. tests/packages/install/ builds external projects against the installed files.
 #
 # On Debian, libraries go into the multi-arch folder under any prefix, because the linker and
 # pkg-config search that folder in both /usr and /usr/local.
@@ -62,7 +61,6 @@ set_target_properties(beachdb_shared PROPERTIES
   SOVERSION 0.1
   LINK_DEPENDS "${export_map}")
 target_link_options(beachdb_shared PRIVATE "-Wl,--version-script=${export_map}")
-beachdb_split_debug_symbols(beachdb_shared)
 
 set(beachdb_system_libraries "")  # linker flags for the pkg-config files
 foreach(package IN LISTS library_packages)
@@ -95,13 +93,6 @@ install(TARGETS beachdb_shared EXPORT beachdb
 install(TARGETS beachdb_static EXPORT beachdb
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
 install(FILES ${api_headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/beachdb COMPONENT dev)
-function(beachdb_install_debug_symbols target folder)
-  if(BEACHDB_SPLIT_DEBUG_SYMBOLS)
-    install(FILES "$<TARGET_FILE_DIR:${target}>/.debug/$<TARGET_FILE_NAME:${target}>.debug"
-      DESTINATION ${folder}/.debug COMPONENT debug EXCLUDE_FROM_ALL)
-  endif()
-endfunction()
-beachdb_install_debug_symbols(beachdb_shared ${CMAKE_INSTALL_LIBDIR})
 set(pkg_configs beachdb beachdb-static)
 if(BEACHDB_PROGRAMS)
   add_library(beachdb_client_archive STATIC $<TARGET_OBJECTS:beachdb_client>
@@ -126,7 +117,6 @@ if(BEACHDB_PROGRAMS)
     add_custom_command(OUTPUT "${said}/${program}.1"
       COMMAND ${program} --man > "${said}/${program}.1" DEPENDS ${program} VERBATIM)
     list(APPEND pages "${said}/${program}.1")
-    beachdb_install_debug_symbols(${program} ${CMAKE_INSTALL_BINDIR})
   endforeach()
   set(completions "")
   foreach(shell_file bash=beach zsh=_beach fish=beach.fish)

@@ -13,7 +13,6 @@ target_include_directories(beachdb_commit PRIVATE "${PROJECT_SOURCE_DIR}/src/com
 function(beachdb_program name)
   add_executable(${name} ${ARGN})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${BEACHDB_BIN_DIR}")
-  beachdb_split_debug_symbols(${name})
 endfunction()
 
 file(GLOB mains CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/src/tools/*/*_main.cc")

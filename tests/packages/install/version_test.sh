@@ -1,6 +1,6 @@
 #!/bin/bash
-# Checks that the programs and packages have the version in VERSION.txt, that the programs name their
-# commit, and that their debug symbols are in separate files.
+# Checks that the programs and packages have the version in VERSION.txt, and that the programs name
+# their commit.
 # shellcheck source=tests/packages/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
 install_into_prefix
@@ -43,12 +43,5 @@ check "the chart has the version" "$version $version" \
   "$(sed -nE 's/^(version|appVersion): //p' "$root/packaging/chart/Chart.yaml" | xargs)"
 check "the changelog starts with the version" "$version" \
   "$(grep -m 1 -oP '^## \K[0-9.]+' "$root/CHANGELOG.md")"
-
-if [ "$(cached CMAKE_BUILD_TYPE)" = Release ]; then
-  source_of_main() { addr2line -e "$1" "$(nm "$1" | awk '$3 == "main" { print $1 }')" | sed 's,.*/,,; s/:.*//'; }
-  check "beachd has no debug symbols inside" 0 "$(readelf -S "$prefix/bin/beachd" | grep -c '\.debug_')"
-  cmake --install "$build" --prefix "$prefix" --component debug > "$work/install.log"
-  check "a debugger finds the installed symbols" beachd_main.cc "$(source_of_main "$prefix/bin/beachd")"
-fi
 
 [ "$failures" -eq 0 ] || exit 1
