@@ -54,7 +54,7 @@ add_custom_command(OUTPUT "${export_map}"
           -P "${PROJECT_SOURCE_DIR}/cmake/ExportMap.cmake"
   DEPENDS ${api_headers} "${PROJECT_SOURCE_DIR}/cmake/ExportMap.cmake" VERBATIM)
 target_sources(beachdb_shared PRIVATE "${export_map}")
-# Programs that were linked with any release keep working, so the soname does not follow the version.
+# C programs that were linked with any release keep working, so the soname does not follow the version.
 set_target_properties(beachdb_shared PROPERTIES
   EXPORT_NAME shared
   VERSION ${PROJECT_VERSION}

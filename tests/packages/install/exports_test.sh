@@ -1,5 +1,5 @@
 #!/bin/bash
-# Checks that the shared library exports exactly the public API, including every symbol that was
+# Checks that the shared library exports exactly the public API, including every C function that was
 # ever released under this soname. Also checks that the soname has not changed.
 # shellcheck source=tests/packages/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
@@ -36,8 +36,8 @@ check "every method that the static library has is exported" "" \
   "$(awk '$2 == "T" { print $3 }' "$work/static_symbols" | sort -u |
     grep -vxFf <(cut -d ' ' -f 3 "$work/symbols") | c++filt |
     grep -E "^beachdb::($(xargs <<< "$classes" | tr ' ' '|'))::" || true)"
-check "whatever compiled programs may call is still there" "" \
-  "$(grep -vxFf <(cut -d ' ' -f 3 "$work/symbols") "$root/tests/packages/install/released_symbols.txt" 2>&1 | c++filt)"
+check "every released C function is still there" "" \
+  "$(grep -vxFf <(cut -d ' ' -f 3 "$work/symbols") "$root/tests/packages/install/released_symbols.txt" 2>&1)"
 # The threads of an open database keep running during exit(3), which destroys static objects.
 check "the library has no static object with a destructor (see base/exit_safe.h)" "" \
   "$(nm --quiet --print-file-name --undefined-only "$build/libbeachdb.a" | grep -w __cxa_atexit || true)"
