@@ -250,11 +250,16 @@ std::function<bool()> AbandonmentOf(const Call& call) {
 }
 
 std::span<const CommandRow> ClusterAdminCommands() {
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.cluster", -2, Route::kMaintenance, kNoKey, AdministerCluster, "subcommand [argument ...]", kAdmin}, {"beach", 0, "Reports the state of the cluster and changes its members.", "O(n) for n members"}},
+      {{.name = "beach.cluster",
+        .arity = -2,
+        .route = Route::kMaintenance,
+        .run = AdministerCluster,
+        .flags = kAdmin},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Reports the state of the cluster and changes its members.",
+        .cost = "O(n) for n members"}},
   };
-  // clang-format on
   return kCommands;
 }
 

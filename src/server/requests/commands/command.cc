@@ -378,11 +378,12 @@ std::map<std::string_view, std::vector<std::string>> CommandsByCategory() {
 }
 
 std::span<const CommandRow> IntrospectionCommands() {
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"command", -1, Route::kRead, kNoKey, RunCommandCommand, "[subcommand [argument ...]]"}, {"connection", 0, "Describes the commands of the server.", "O(m) for m described commands"}},
+      {{.name = "command", .arity = -1, .route = Route::kRead, .run = RunCommandCommand},
+       {.syntax = "[subcommand [argument ...]]",
+        .summary = "Describes the commands of the server.",
+        .cost = "O(m) for m described commands"}},
   };
-  // clang-format on
   return kCommands;
 }
 

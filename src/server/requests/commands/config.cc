@@ -254,11 +254,16 @@ Status Config(Call& call) {
 
 std::span<const CommandRow> ConfigCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"config", -2, kSession, kNoKey, Config, "subcommand [argument ...]", kInMulti | kThisNode}, {"server", 0, "Reads and changes options.", "O(1)"}},
+      {{.name = "config",
+        .arity = -2,
+        .route = kSession,
+        .run = Config,
+        .flags = kInMulti | kThisNode},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Reads and changes options.",
+        .cost = "O(1)"}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -58,13 +58,29 @@ Status ReleaseDownload(Call& call) {
 std::span<const CommandRow> DownloadCommands() {
   using enum Route;
   // The pieces do not use the pool for maintenance, in which they could wait for a compaction.
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.download", 1, kMaintenance, kNoKey, OpenDownload, "", kAdmin | kCopiesData}, {"beach", 0, "Opens a checkpoint that this connection can read, and lists its files.", "O(f) for f files, and O(b) for b bytes in the memtable"}},
-      {{"beach.piece", 4, kScan, kNoKey, ReadDownloadPiece, "name offset size", kAdmin | kThisNode}, {"beach", 0, "Reads up to 1 MiB of a file of this connection's download.", "O(size)"}},
-      {{"beach.release", -1, kScan, kNoKey, ReleaseDownload, "[SAVED]", kAdmin | kThisNode}, {"beach", 0, "Ends this connection's download.", "O(1)"}},
+      {{.name = "beach.download",
+        .arity = 1,
+        .route = kMaintenance,
+        .run = OpenDownload,
+        .flags = kAdmin | kCopiesData},
+       {.summary = "Opens a checkpoint that this connection can read, and lists its files.",
+        .cost = "O(f) for f files, and O(b) for b bytes in the memtable"}},
+      {{.name = "beach.piece",
+        .arity = 4,
+        .route = kScan,
+        .run = ReadDownloadPiece,
+        .flags = kAdmin | kThisNode},
+       {.syntax = "name offset size",
+        .summary = "Reads up to 1 MiB of a file of this connection's download.",
+        .cost = "O(size)"}},
+      {{.name = "beach.release",
+        .arity = -1,
+        .route = kScan,
+        .run = ReleaseDownload,
+        .flags = kAdmin | kThisNode},
+       {.syntax = "[SAVED]", .summary = "Ends this connection's download.", .cost = "O(1)"}},
   };
-  // clang-format on
   return kCommands;
 }
 

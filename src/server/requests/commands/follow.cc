@@ -180,11 +180,19 @@ Status Follow(Call& call) {
 }  // namespace
 
 std::span<const CommandRow> FollowCommands() {
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.follow", -2, Route::kWrite, kNoKey, Follow, "POSITION|CLAIM token|APPLY token next-token position commands|RELEASE token key|END token", kAdmin | kNotInScripts}, {"beach", kDocWrites | kDocDangerous, "Applies the replication stream of a Redis server. The program beach uses it to follow that server.", "O(c) for c applied commands, plus their own costs"}},
+      {{.name = "beach.follow",
+        .arity = -2,
+        .route = Route::kWrite,
+        .run = Follow,
+        .flags = kAdmin | kNotInScripts},
+       {.syntax = "POSITION|CLAIM token|APPLY token next-token position commands|RELEASE token "
+                  "key|END token",
+        .summary = "Applies the replication stream of a Redis server. The program beach uses it to "
+                   "follow that server.",
+        .cost = "O(c) for c applied commands, plus their own costs",
+        .flags = kDocWrites | kDocDangerous}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -240,11 +240,13 @@ Status Info(Call& call) {
 
 std::span<const CommandRow> InfoCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"info", -1, kScan, kNoKey, Info, "[section ...]", kInMulti | kThisNode}, {"server", kDocDangerous, "Returns the state and the statistics of the server.", "O(1), and a cached count of the keys for the section keyspace"}},
+      {{.name = "info", .arity = -1, .route = kScan, .run = Info, .flags = kInMulti | kThisNode},
+       {.syntax = "[section ...]",
+        .summary = "Returns the state and the statistics of the server.",
+        .cost = "O(1), and a cached count of the keys for the section keyspace",
+        .flags = kDocDangerous}},
   };
-  // clang-format on
   return kCommands;
 }
 

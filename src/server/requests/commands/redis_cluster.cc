@@ -116,12 +116,19 @@ Status Asking(Call& call) {
 // discover the nodes while there is no leader.
 std::span<const CommandRow> RedisClusterCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"cluster", -2, kSession, kNoKey, RedisCluster, "subcommand [argument ...]", kInMulti}, {"server", 0, "Describes the cluster to clients of Redis Cluster. It needs redis-cluster-mode or redis-cluster-port.", "O(n) for n members"}},
-      {{"asking", 1, kSession, kNoKey, Asking, "", kInMulti}, {"connection", kDocFast, "Has no effect, because no node sends ASK. It needs redis-cluster-mode or redis-cluster-port.", "O(1)"}},
+      {{.name = "cluster", .arity = -2, .route = kSession, .run = RedisCluster, .flags = kInMulti},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Describes the cluster to clients of Redis Cluster. It needs redis-cluster-mode "
+                   "or redis-cluster-port.",
+        .cost = "O(n) for n members"}},
+      {{.name = "asking", .arity = 1, .route = kSession, .run = Asking, .flags = kInMulti},
+       {.summary = "Has no effect, because no node sends ASK. It needs redis-cluster-mode or "
+                   "redis-cluster-port.",
+        .cost = "O(1)",
+        .group = "connection",
+        .flags = kDocFast}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -36,11 +36,18 @@ Status CopySharedState(Call& call) {
 }  // namespace
 
 std::span<const CommandRow> SharedStateCommands() {
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.shared", 3, Route::kWrite, kNoKey, CopySharedState, "EXPORT revision|IMPORT copy|OPTIONS updates", kAdmin | kServerOnly | kNotInScripts}, {"beach", kDocWrites, "Copies the functions and the stored options between shards, and stores changed flags. Only the server runs it.", "O(n) for n bytes in all libraries"}},
+      {{.name = "beach.shared",
+        .arity = 3,
+        .route = Route::kWrite,
+        .run = CopySharedState,
+        .flags = kAdmin | kServerOnly | kNotInScripts},
+       {.syntax = "EXPORT revision|IMPORT copy|OPTIONS updates",
+        .summary = "Copies the functions and the stored options between shards, and stores changed "
+                   "flags. Only the server runs it.",
+        .cost = "O(n) for n bytes in all libraries",
+        .flags = kDocWrites}},
   };
-  // clang-format on
   return kCommands;
 }
 

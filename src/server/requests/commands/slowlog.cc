@@ -84,12 +84,20 @@ Status Latency(Call& call) {
 
 std::span<const CommandRow> SlowLogCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"slowlog", -2, kSession, kNoKey, RunSlowLogCommand, "subcommand [argument ...]", kAdmin}, {"server", 0, "Reports the requests that took longer than slow-request.", "O(m) for m logged requests"}},
-      {{"latency", -2, kSession, kNoKey, Latency, "subcommand [argument ...]", kAdmin}, {"server", 0, "Explains the requests that took longer than slow-request.", "O(m) for m logged requests"}},
+      {{.name = "slowlog",
+        .arity = -2,
+        .route = kSession,
+        .run = RunSlowLogCommand,
+        .flags = kAdmin},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Reports the requests that took longer than slow-request.",
+        .cost = "O(m) for m logged requests"}},
+      {{.name = "latency", .arity = -2, .route = kSession, .run = Latency, .flags = kAdmin},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Explains the requests that took longer than slow-request.",
+        .cost = "O(m) for m logged requests"}},
   };
-  // clang-format on
   return kCommands;
 }
 

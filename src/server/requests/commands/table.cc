@@ -1,32 +1,78 @@
 #include "commands/table.h"
 
+#include <span>
+#include <string_view>
 #include <vector>
 
 namespace beachdb::service {
 namespace {
 
+// The rows of one source file, and the fields that they have in common.
+struct Family {
+  std::span<const CommandRow> (*rows)();
+  std::string_view group;     // for the rows that name no group
+  unsigned flags = kNoFlags;  // added to CommandSpec::flags of every row
+};
+
+constexpr Family kFamilies[] = {
+    {StringCommands, "string"},
+    {SubstringCommands, "string"},
+    {KeyCommands, "generic"},
+    {ExpiryCommands, "generic"},
+    {ScanCommands, "generic"},
+    {RandomKeyCommands, "generic"},
+    {RangeCommands, "beach"},
+    {TransactionCommands, "transactions"},
+    {ChannelCommands, "pubsub"},
+    {ConnectionCommands, "connection"},
+    {ClientCommands, "connection"},
+    {ServerCommands, "server"},
+    {InfoCommands, "server"},
+    {IntrospectionCommands, "connection"},
+    {SlowLogCommands, "server"},
+    {EngineCommands, "beach"},
+    {SweepCommands, "beach"},
+    {SettleCommands, "beach"},
+    {ClusterAdminCommands, "beach"},
+    {RedisClusterCommands, "server"},
+    {ScriptCommands, "scripting"},
+    {FunctionCommands, "scripting"},
+    {BitCommands, "bitmap"},
+    {SubsequenceCommands, "string"},
+    {HyperLogLogCommands, "hyperloglog"},
+    {FollowCommands, "beach"},
+    {RdbCommands, "server"},
+    {AclCommands, "server"},
+    {DownloadCommands, "beach"},
+    {ReceiptCommands, "beach"},
+    {SharedStateCommands, "beach"},
+    {ReplaceCommands, "beach"},
+    {ConfigCommands, "server"},
+    {HashCommands, "hash", kReadsBodies},
+    {FieldExpiryCommands, "hash", kReadsBodies},
+    {SetCommands, "set", kReadsBodies},
+    {ListCommands, "list", kReadsBodies},
+    {SortCommands, "generic", kReadsBodies},
+    {SortedSetCommands, "sorted-set", kReadsBodies},
+    {GeoCommands, "geo", kReadsBodies},
+    {StreamCommands, "stream", kReadsBodies},
+    {JsonCommands, "json", kReadsBodies},
+    {BloomCommands, "bf", kReadsBodies},
+    {IndexCommands, "search", kReadsBodies},
+    {QueryCommands, "search"},
+};
+
 const std::vector<CommandRow>& AllCommandRows() {
   static const std::vector<CommandRow> kRows = [] {
     std::vector<CommandRow> all;
-    for (const auto part :
-         {StringCommands,      SubstringCommands,     KeyCommands,          ExpiryCommands,
-          ScanCommands,        RandomKeyCommands,     RangeCommands,        TransactionCommands,
-          ChannelCommands,     ConnectionCommands,    ClientCommands,       ServerCommands,
-          InfoCommands,        IntrospectionCommands, SlowLogCommands,      EngineCommands,
-          SweepCommands,       SettleCommands,        ClusterAdminCommands, RedisClusterCommands,
-          ScriptCommands,      FunctionCommands,      BitCommands,          SubsequenceCommands,
-          HyperLogLogCommands, FollowCommands,        RdbCommands,          AclCommands,
-          DownloadCommands,    ReceiptCommands,       SharedStateCommands,  ReplaceCommands,
-          ConfigCommands}) {
-      for (const CommandRow& row : part()) all.push_back(row);
+    for (const Family& family : kFamilies) {
+      for (CommandRow row : family.rows()) {
+        row.spec.flags |= family.flags;
+        row.spec.syntax = row.doc.syntax;
+        if (row.doc.group.empty()) row.doc.group = family.group;
+        all.push_back(row);
+      }
     }
-    for (const auto part :
-         {HashCommands, FieldExpiryCommands, SetCommands, ListCommands, SortCommands,
-          SortedSetCommands, GeoCommands, StreamCommands, JsonCommands, BloomCommands}) {
-      for (const CommandRow& row : part()) all.emplace_back(row).spec.flags |= kReadsBodies;
-    }
-    for (const CommandRow& row : IndexCommands()) all.emplace_back(row).spec.flags |= kReadsBodies;
-    for (const CommandRow& row : QueryCommands()) all.push_back(row);
     return all;
   }();
   return kRows;

@@ -11,12 +11,13 @@ namespace beachdb::service {
 
 // Describes a command for the replies of COMMAND and for docs/reference/commands.md.
 struct CommandDoc {
-  std::string_view group;
-  unsigned flags;  // a combination of DocFlag bits
+  const char* syntax = "";  // the arguments after the name
   const char* summary;
   // How the time of the command grows, such as "O(log n + m) for m returned members". It may be
   // null if the subcommands have costs.
   const char* cost = nullptr;
+  std::string_view group = {};  // By default, it is the group of the file in table.cc.
+  unsigned flags = 0;           // a combination of DocFlag bits
   // The flags of the command's key specification in COMMAND INFO, separated by spaces.
   std::string_view key_flags = {};
   // The COMMAND INFO flags of the command's second key. Set this only if they differ from the flags

@@ -41,8 +41,8 @@ struct SubcommandDoc {
   // The number of arguments, including the names of the command and the subcommand. A value of -n
   // means at least n.
   int arity;
-  unsigned flags;
-  const char* syntax;
+  unsigned flags = 0;
+  const char* syntax = "";
   const char* summary;
   // The flags that COMMAND INFO reports for the subcommand's key, or empty if it takes no key.
   std::string_view key_flags = {};

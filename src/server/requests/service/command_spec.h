@@ -159,14 +159,14 @@ struct CommandSpec {
   std::string_view name;  // in lower case
   int arity;              // the number of arguments including the name; -n means at least n
   Route route;
-  KeySpec keys;
+  KeySpec keys = kNoKey;
   // The handler, which writes the reply. If it returns an error, its writes and its partial reply
   // are discarded.
   Status (*run)(Call& call);
-  const char* syntax;  // the syntax of the arguments, for COMMAND DOCS
   unsigned flags = kNoFlags;
   Special special = Special::kNone;
   Timeout timeout = Timeout::kNone;
+  const char* syntax = "";  // a copy of CommandDoc::syntax, for error messages
 
   bool is(Special command) const { return special == command; }
   bool has(CommandFlag flag) const { return (flags & flag) != 0; }

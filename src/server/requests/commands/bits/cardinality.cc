@@ -93,13 +93,32 @@ Status PfMerge(Call& call) {
 
 std::span<const CommandRow> HyperLogLogCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"pfadd", -2, kWrite, kOneKey, PfAdd, "key [element ...]"}, {"hyperloglog", kFastWrite, "Adds elements to a HyperLogLog.", "O(m) for m elements; a change rewrites up to 12 KiB", kInsertsValue}},
-      {{"pfcount", -2, kRead, kAllKeys, PfCount, "key [key ...]"}, {"hyperloglog", kDocReads, "Estimates the number of distinct elements in the union of HyperLogLogs.", "O(k) for k keys of up to 12 KiB", kReadsValue}},
-      {{"pfmerge", -2, kWrite, kAllKeys, PfMerge, "destination [source ...]", kWritesFirstKey}, {"hyperloglog", kDocWrites, "Adds the elements of HyperLogLogs to another one.", "O(k) for k keys of up to 12 KiB", "RW access insert", kReadsValue}},
+      {{.name = "pfadd", .arity = -2, .route = kWrite, .keys = kOneKey, .run = PfAdd},
+       {.syntax = "key [element ...]",
+        .summary = "Adds elements to a HyperLogLog.",
+        .cost = "O(m) for m elements; a change rewrites up to 12 KiB",
+        .flags = kFastWrite,
+        .key_flags = kInsertsValue}},
+      {{.name = "pfcount", .arity = -2, .route = kRead, .keys = kAllKeys, .run = PfCount},
+       {.syntax = "key [key ...]",
+        .summary = "Estimates the number of distinct elements in the union of HyperLogLogs.",
+        .cost = "O(k) for k keys of up to 12 KiB",
+        .flags = kDocReads,
+        .key_flags = kReadsValue}},
+      {{.name = "pfmerge",
+        .arity = -2,
+        .route = kWrite,
+        .keys = kAllKeys,
+        .run = PfMerge,
+        .flags = kWritesFirstKey},
+       {.syntax = "destination [source ...]",
+        .summary = "Adds the elements of HyperLogLogs to another one.",
+        .cost = "O(k) for k keys of up to 12 KiB",
+        .flags = kDocWrites,
+        .key_flags = "RW access insert",
+        .second_key_flags = kReadsValue}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -169,11 +169,14 @@ Status Lcs(Call& call) {
 
 std::span<const CommandRow> SubsequenceCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"lcs", -3, kRead, kTwoKeys, Lcs, "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]"}, {"string", kDocReads, "Finds the longest common subsequence of two values.", "O(a * b / 64) for values of a and b bytes", kReadsValue}},
+      {{.name = "lcs", .arity = -3, .route = kRead, .keys = kTwoKeys, .run = Lcs},
+       {.syntax = "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
+        .summary = "Finds the longest common subsequence of two values.",
+        .cost = "O(a * b / 64) for values of a and b bytes",
+        .flags = kDocReads,
+        .key_flags = kReadsValue}},
   };
-  // clang-format on
   return kCommands;
 }
 

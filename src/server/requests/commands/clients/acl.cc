@@ -193,11 +193,17 @@ Status Acl(Call& call) {
 
 // Each node has its own users file and its own log, so the client's node answers.
 std::span<const CommandRow> AclCommands() {
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"acl", -2, Route::kSession, kNoKey, Acl, "subcommand [argument ...]", kInMulti | kThisNode | kNotInScripts}, {"server", 0, "Describes the users and their refused commands. Only the users file can change a user.", "O(1)"}},
+      {{.name = "acl",
+        .arity = -2,
+        .route = Route::kSession,
+        .run = Acl,
+        .flags = kInMulti | kThisNode | kNotInScripts},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Describes the users and their refused commands. Only the users file can change "
+                   "a user.",
+        .cost = "O(1)"}},
   };
-  // clang-format on
   return kCommands;
 }
 

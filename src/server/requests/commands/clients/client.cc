@@ -330,11 +330,16 @@ Status CheckRespSession(const Call& call) {
 }
 
 std::span<const CommandRow> ClientCommands() {
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"client", -2, Route::kSession, kNoKey, RunClientCommand, "subcommand [argument ...]", kInMulti | kThisNode}, {"connection", 0, "Describes, configures, pauses and closes connections.", "O(1), or O(n) to list or close n connections"}},
+      {{.name = "client",
+        .arity = -2,
+        .route = Route::kSession,
+        .run = RunClientCommand,
+        .flags = kInMulti | kThisNode},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Describes, configures, pauses and closes connections.",
+        .cost = "O(1), or O(n) to list or close n connections"}},
   };
-  // clang-format on
   return kCommands;
 }
 

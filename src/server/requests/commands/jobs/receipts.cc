@@ -144,11 +144,15 @@ Status AdministerReceipts(Call& call) {
 }  // namespace
 
 std::span<const CommandRow> ReceiptCommands() {
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.receipts", -2, Route::kScan, kNoKey, AdministerReceipts, "subcommand [argument ...]", kAdmin}, {"beach", 0, "Lists, shows and drops the receipts of job queues."}},
+      {{.name = "beach.receipts",
+        .arity = -2,
+        .route = Route::kScan,
+        .run = AdministerReceipts,
+        .flags = kAdmin},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Lists, shows and drops the receipts of job queues."}},
   };
-  // clang-format on
   return kCommands;
 }
 

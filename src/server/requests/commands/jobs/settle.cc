@@ -130,12 +130,32 @@ Status ReturnReceipts(Call& call) {
 
 std::span<const CommandRow> SettleCommands() {
   constexpr unsigned kFlags = kAdmin | kServerOnly | kNotInScripts | kRemoves;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.confirm", -4, Route::kWrite, kOneKey, ConfirmReceipts, "key RECEIVED|CLOSED number [number ...]", kFlags | kBlind}, {"beach", kDocWrites, "Deletes the receipts of jobs that a worker has received. Only the server runs it.", "O(m) for m receipts", kDeletesValue}},
-      {{"beach.return", -3, Route::kWrite, kOneKey, ReturnReceipts, "key number [number ...]", kFlags}, {"beach", kDocWrites, "Puts the jobs of unconfirmed receipts back into their queue. Only the server runs it.", "O(m) for m jobs", kInsertsValue}},
+      {{.name = "beach.confirm",
+        .arity = -4,
+        .route = Route::kWrite,
+        .keys = kOneKey,
+        .run = ConfirmReceipts,
+        .flags = kFlags | kBlind},
+       {.syntax = "key RECEIVED|CLOSED number [number ...]",
+        .summary =
+            "Deletes the receipts of jobs that a worker has received. Only the server runs it.",
+        .cost = "O(m) for m receipts",
+        .flags = kDocWrites,
+        .key_flags = kDeletesValue}},
+      {{.name = "beach.return",
+        .arity = -3,
+        .route = Route::kWrite,
+        .keys = kOneKey,
+        .run = ReturnReceipts,
+        .flags = kFlags},
+       {.syntax = "key number [number ...]",
+        .summary =
+            "Puts the jobs of unconfirmed receipts back into their queue. Only the server runs it.",
+        .cost = "O(m) for m jobs",
+        .flags = kDocWrites,
+        .key_flags = kInsertsValue}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -145,11 +145,16 @@ Status RandomKey(Call& call) {
 
 std::span<const CommandRow> RandomKeyCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"randomkey", 1, kScan, kNoKey, RandomKey, "", kReadsAllKeys | kInMulti}, {"generic", kDocReads, "Picks one of the keys at random.", "Up to 256 seeks for each branching point of the key's prefix"}},
+      {{.name = "randomkey",
+        .arity = 1,
+        .route = kScan,
+        .run = RandomKey,
+        .flags = kReadsAllKeys | kInMulti},
+       {.summary = "Picks one of the keys at random.",
+        .cost = "Up to 256 seeks for each branching point of the key's prefix",
+        .flags = kDocReads}},
   };
-  // clang-format on
   return kCommands;
 }
 

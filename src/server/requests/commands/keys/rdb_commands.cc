@@ -196,15 +196,45 @@ Status RefuseReplica(Call& /*call*/) { return NoReplicas(); }
 
 std::span<const CommandRow> RdbCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"dump", 2, kRead, kOneKey, Dump, "key", kReadsBodies}, {"generic", kDocReads, "Returns a value in the format that RESTORE reads.", "O(b) for b bytes in the value or the collection", kReadsValue}},
-      {{"restore", -4, kWrite, kOneKey, Restore, "key ms payload [REPLACE] [ABSTTL] [IDLETIME seconds|FREQ frequency]"}, {"generic", kDocWrites | kDocDangerous, "Stores a value from the output of DUMP.", "O(b) for a string of b bytes, and O(n log n) for a collection of n elements", kReplacesValue}},
-      {{"replconf", -1, kSession, kNoKey, ReplConf, "[option value ...]"}, {"server", kDocDangerous, "Prepares the connection for SYNC.", "O(1)"}},
-      {{"sync", 1, kSession, kNoKey, SendSnapshot, "", kReadsAllKeys | kCopiesData}, {"server", kDocDangerous, "Sends a snapshot of all databases as an RDB file, for redis-cli --rdb.", kAllValuesCost}},
-      {{"psync", -3, kSession, kNoKey, RefuseReplica, "replication-id offset"}, {"server", kDocDangerous, "Always fails, because the server cannot have a Redis replica.", "O(1)"}},
+      {{.name = "dump",
+        .arity = 2,
+        .route = kRead,
+        .keys = kOneKey,
+        .run = Dump,
+        .flags = kReadsBodies},
+       {.syntax = "key",
+        .summary = "Returns a value in the format that RESTORE reads.",
+        .cost = "O(b) for b bytes in the value or the collection",
+        .group = "generic",
+        .flags = kDocReads,
+        .key_flags = kReadsValue}},
+      {{.name = "restore", .arity = -4, .route = kWrite, .keys = kOneKey, .run = Restore},
+       {.syntax = "key ms payload [REPLACE] [ABSTTL] [IDLETIME seconds|FREQ frequency]",
+        .summary = "Stores a value from the output of DUMP.",
+        .cost = "O(b) for a string of b bytes, and O(n log n) for a collection of n elements",
+        .group = "generic",
+        .flags = kDocWrites | kDocDangerous,
+        .key_flags = kReplacesValue}},
+      {{.name = "replconf", .arity = -1, .route = kSession, .run = ReplConf},
+       {.syntax = "[option value ...]",
+        .summary = "Prepares the connection for SYNC.",
+        .cost = "O(1)",
+        .flags = kDocDangerous}},
+      {{.name = "sync",
+        .arity = 1,
+        .route = kSession,
+        .run = SendSnapshot,
+        .flags = kReadsAllKeys | kCopiesData},
+       {.summary = "Sends a snapshot of all databases as an RDB file, for redis-cli --rdb.",
+        .cost = kAllValuesCost,
+        .flags = kDocDangerous}},
+      {{.name = "psync", .arity = -3, .route = kSession, .run = RefuseReplica},
+       {.syntax = "replication-id offset",
+        .summary = "Always fails, because the server cannot have a Redis replica.",
+        .cost = "O(1)",
+        .flags = kDocDangerous}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -245,14 +245,49 @@ Status ReplyArchived(Call& call) {
 
 std::span<const CommandRow> ReplaceCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.digest", 2, kRead, kOneKey, ReplyDigest, "key", kNoTouch | kReadsBodies}, {"beach", kDocReads, "Returns a digest of a key's value and TTLs.", "O(1), for at most 4,096 elements or 1 MiB", kReadsValue}},
-      {{"beach.stage", 6, kWrite, kOneKey, StagePart, "key token part type bytes", kBlind | kNotInScripts}, {"beach", kDocWrites, "Stores a hidden part of a value for BEACH.REPLACE.", "O(n log m) for n elements in the part and m in the value", kReplacesValue}},
-      {{"beach.replace", -3, kWrite, kOneKey, ReplaceKey, "key digest|WATCHED [unix-time-milliseconds token part type bytes]", kNotInScripts}, {"beach", kDocWrites, "Replaces or deletes a key of any type if it is unchanged.", "O(n log m) for n elements in the last part and m in the value", kExchangesValue}},
-      {{"beach.archived", 2, kWrite, kNoKey, ReplyArchived, "slot", kOnlyReads | kNotInScripts}, {"beach", 0, "Reports how far the archive has the writes of a slot.", "O(1)"}},
+      {{.name = "beach.digest",
+        .arity = 2,
+        .route = kRead,
+        .keys = kOneKey,
+        .run = ReplyDigest,
+        .flags = kNoTouch | kReadsBodies},
+       {.syntax = "key",
+        .summary = "Returns a digest of a key's value and TTLs.",
+        .cost = "O(1), for at most 4,096 elements or 1 MiB",
+        .flags = kDocReads,
+        .key_flags = kReadsValue}},
+      {{.name = "beach.stage",
+        .arity = 6,
+        .route = kWrite,
+        .keys = kOneKey,
+        .run = StagePart,
+        .flags = kBlind | kNotInScripts},
+       {.syntax = "key token part type bytes",
+        .summary = "Stores a hidden part of a value for BEACH.REPLACE.",
+        .cost = "O(n log m) for n elements in the part and m in the value",
+        .flags = kDocWrites,
+        .key_flags = kReplacesValue}},
+      {{.name = "beach.replace",
+        .arity = -3,
+        .route = kWrite,
+        .keys = kOneKey,
+        .run = ReplaceKey,
+        .flags = kNotInScripts},
+       {.syntax = "key digest|WATCHED [unix-time-milliseconds token part type bytes]",
+        .summary = "Replaces or deletes a key of any type if it is unchanged.",
+        .cost = "O(n log m) for n elements in the last part and m in the value",
+        .flags = kDocWrites,
+        .key_flags = kExchangesValue}},
+      {{.name = "beach.archived",
+        .arity = 2,
+        .route = kWrite,
+        .run = ReplyArchived,
+        .flags = kOnlyReads | kNotInScripts},
+       {.syntax = "slot",
+        .summary = "Reports how far the archive has the writes of a slot.",
+        .cost = "O(1)"}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -231,13 +231,26 @@ Status RecallCursor(Call& call) {
 
 std::span<const CommandRow> ScanCommands() {
   using enum Route;
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"keys", 2, kScan, kNoKey, Keys, "pattern", kInMulti}, {"generic", kDocReads | kDocDangerous, "Lists the keys that match a pattern, in order.", "O(n) for n keys that start with the pattern's literal prefix"}},
-      {{"scan", -2, kScan, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]", kInMulti}, {"generic", kDocReads, "Lists keys in order, one page at a time.", "O(count)"}},
-      {{"dbsize", 1, kScan, kNoKey, DbSize, "", kReadsAllKeys | kInMulti}, {"generic", kFastRead, "Counts the keys of the database, or estimates their number.", "O(n) for n keys, up to a million"}},
+      {{.name = "keys", .arity = 2, .route = kScan, .run = Keys, .flags = kInMulti},
+       {.syntax = "pattern",
+        .summary = "Lists the keys that match a pattern, in order.",
+        .cost = "O(n) for n keys that start with the pattern's literal prefix",
+        .flags = kDocReads | kDocDangerous}},
+      {{.name = "scan", .arity = -2, .route = kScan, .run = Scan, .flags = kInMulti},
+       {.syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+        .summary = "Lists keys in order, one page at a time.",
+        .cost = "O(count)",
+        .flags = kDocReads}},
+      {{.name = "dbsize",
+        .arity = 1,
+        .route = kScan,
+        .run = DbSize,
+        .flags = kReadsAllKeys | kInMulti},
+       {.summary = "Counts the keys of the database, or estimates their number.",
+        .cost = "O(n) for n keys, up to a million",
+        .flags = kFastRead}},
   };
-  // clang-format on
   return kCommands;
 }
 

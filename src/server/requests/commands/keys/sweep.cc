@@ -302,11 +302,21 @@ Status Sweep(Call& call) {
 }  // namespace
 
 std::span<const CommandRow> SweepCommands() {
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.sweep", -2, Route::kWrite, kNoKey, Sweep, "BACKFILL id|BODIES first-id [end-id]|CLEANUP unix-ms id|DUE id|EVICT ticket|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|ROUND|WAITERS|PURGE from to [key ...]", kNoTouch | kAdmin | kNotInScripts}, {"beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, indexed keys that have expired, evicted keys, and the keys of other shards, and fills search indexes. The server runs it by itself.", "O(1), for at most 256 bodies or 2,048 keys"}},
+      {{.name = "beach.sweep",
+        .arity = -2,
+        .route = Route::kWrite,
+        .run = Sweep,
+        .flags = kNoTouch | kAdmin | kNotInScripts},
+       {.syntax =
+            "BACKFILL id|BODIES first-id [end-id]|CLEANUP unix-ms id|DUE id|EVICT ticket|EXPIRED "
+            "unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|ROUND|WAITERS|PURGE from to [key ...]",
+        .summary = "Deletes unreachable collection bodies, the records of removed elements, "
+                   "indexed keys that have expired, evicted keys, and the keys of other shards, "
+                   "and fills search indexes. The server runs it by itself.",
+        .cost = "O(1), for at most 256 bodies or 2,048 keys",
+        .flags = kDocWrites}},
   };
-  // clang-format on
   return kCommands;
 }
 

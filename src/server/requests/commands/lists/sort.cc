@@ -260,12 +260,31 @@ std::span<const CommandRow> SortCommands() {
   using enum Route;
   constexpr const char* kSortCost =
       "O(n log n) for n elements, and one lookup per element and pattern";
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"sort", -2, kWrite, kOneKey, Sort, "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA] [STORE destination]", kKeepsSource}, {"generic", kDocWrites | kDocDangerous, "Sorts a list, set or sorted set, and returns or stores the result.", kSortCost, kReadsValue}},
-      {{"sort_ro", -2, kRead, kOneKey, Sort, "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA]", kReadsBodies}, {"generic", kDocReads | kDocDangerous, "Works like SORT without STORE.", kSortCost, kReadsValue}},
+      {{.name = "sort",
+        .arity = -2,
+        .route = kWrite,
+        .keys = kOneKey,
+        .run = Sort,
+        .flags = kKeepsSource},
+       {.syntax = "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA] "
+                  "[STORE destination]",
+        .summary = "Sorts a list, set or sorted set, and returns or stores the result.",
+        .cost = kSortCost,
+        .flags = kDocWrites | kDocDangerous,
+        .key_flags = kReadsValue}},
+      {{.name = "sort_ro",
+        .arity = -2,
+        .route = kRead,
+        .keys = kOneKey,
+        .run = Sort,
+        .flags = kReadsBodies},
+       {.syntax = "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA]",
+        .summary = "Works like SORT without STORE.",
+        .cost = kSortCost,
+        .flags = kDocReads | kDocDangerous,
+        .key_flags = kReadsValue}},
   };
-  // clang-format on
   return kCommands;
 }
 

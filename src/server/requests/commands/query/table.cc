@@ -33,15 +33,42 @@ std::span<const CommandRow> QueryCommands() {
   constexpr unsigned kFlags = kReadsBodies | kInMulti;
   constexpr const char* kQueryCost = "O(p + b) for p postings read and b bytes of loaded documents";
   constexpr const char* kPlanCost = "O(c) for c clauses";
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"ft.search", -3, kScan, kNoKey, FtSearch, "index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHSORTKEYS] [FILTER field min max] [GEOFILTER field longitude latitude radius unit] [INKEYS count key ...] [INFIELDS count field ...] [RETURN count name ...] [SLOP slop] [INORDER] [LANGUAGE language] [SCORER scorer] [SORTBY name [ASC|DESC]] [LIMIT offset count] [TIMEOUT milliseconds] [PARAMS count name value ...] [DIALECT dialect]", kFlags}, {"search", kDocReads, "Finds the documents of a search index that match a query.", kQueryCost}},
-      {{"ft.aggregate", -3, kScan, kNoKey, FtAggregate, "index query [VERBATIM] [ADDSCORES] [SCORER scorer] [LOAD count field ...] [GROUPBY count property ... [REDUCE reducer count argument ... [AS name]]] [APPLY expression AS name] [FILTER expression] [SORTBY count property ... [MAX rows]] [LIMIT offset count] [WITHCURSOR] [TIMEOUT milliseconds] [PARAMS count name value ...] [DIALECT dialect]", kFlags}, {"search", kDocReads, "Groups, transforms and sorts the documents that match a query.", "O(p + b + m log m) for p postings read, b bytes of loaded documents and m matches"}},
-      {{"ft.explain", -3, kScan, kNoKey, FtExplain, "index query [option ...]", kFlags}, {"search", kDocReads, "Shows how a query is parsed, and what it will read.", kPlanCost}},
-      {{"ft.explaincli", -3, kScan, kNoKey, FtExplainCli, "index query [option ...]", kFlags}, {"search", kDocReads, "Works like FT.EXPLAIN, but replies with an array of lines.", kPlanCost}},
-      {{"ft.profile", -5, kScan, kNoKey, FtProfile, "index SEARCH|AGGREGATE [LIMITED] QUERY query [option ...]", kFlags}, {"search", kDocReads, "Runs a query, and reports what each clause and phase has read.", kQueryCost}},
+      {{.name = "ft.search", .arity = -3, .route = kScan, .run = FtSearch, .flags = kFlags},
+       {.syntax =
+            "index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHSORTKEYS] [FILTER "
+            "field min max] [GEOFILTER field longitude latitude radius unit] [INKEYS count key "
+            "...] [INFIELDS count field ...] [RETURN count name ...] [SLOP slop] [INORDER] "
+            "[LANGUAGE language] [SCORER scorer] [SORTBY name [ASC|DESC]] [LIMIT offset count] "
+            "[TIMEOUT milliseconds] [PARAMS count name value ...] [DIALECT dialect]",
+        .summary = "Finds the documents of a search index that match a query.",
+        .cost = kQueryCost,
+        .flags = kDocReads}},
+      {{.name = "ft.aggregate", .arity = -3, .route = kScan, .run = FtAggregate, .flags = kFlags},
+       {.syntax = "index query [VERBATIM] [ADDSCORES] [SCORER scorer] [LOAD count field ...] "
+                  "[GROUPBY count property ... [REDUCE reducer count argument ... [AS name]]] "
+                  "[APPLY expression AS name] [FILTER expression] [SORTBY count property ... [MAX "
+                  "rows]] [LIMIT offset count] [WITHCURSOR] [TIMEOUT milliseconds] [PARAMS count "
+                  "name value ...] [DIALECT dialect]",
+        .summary = "Groups, transforms and sorts the documents that match a query.",
+        .cost = "O(p + b + m log m) for p postings read, b bytes of loaded documents and m matches",
+        .flags = kDocReads}},
+      {{.name = "ft.explain", .arity = -3, .route = kScan, .run = FtExplain, .flags = kFlags},
+       {.syntax = "index query [option ...]",
+        .summary = "Shows how a query is parsed, and what it will read.",
+        .cost = kPlanCost,
+        .flags = kDocReads}},
+      {{.name = "ft.explaincli", .arity = -3, .route = kScan, .run = FtExplainCli, .flags = kFlags},
+       {.syntax = "index query [option ...]",
+        .summary = "Works like FT.EXPLAIN, but replies with an array of lines.",
+        .cost = kPlanCost,
+        .flags = kDocReads}},
+      {{.name = "ft.profile", .arity = -5, .route = kScan, .run = FtProfile, .flags = kFlags},
+       {.syntax = "index SEARCH|AGGREGATE [LIMITED] QUERY query [option ...]",
+        .summary = "Runs a query, and reports what each clause and phase has read.",
+        .cost = kQueryCost,
+        .flags = kDocReads}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -288,14 +288,44 @@ std::span<const CommandRow> FunctionCommands() {
   constexpr const char* kByName = "function numkeys [key ...] [arg ...]";
   constexpr const char* kFunctionCost =
       "The cost of the library's top level and of the function, within script-time";
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"fcall", -3, kWrite, kKeys, CallFunction, kByName, kScripting}, {"scripting", 0, "Runs a function of a library atomically.", kFunctionCost, kExchangesValue}},
-      {{"fcall_ro", -3, kWrite, kKeys, CallFunction, kByName, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a function that has the flag no-writes.", kFunctionCost, kReadsValue}},
-      {{"function", -2, kWrite, kNoKey, RunFunctionCommand, "subcommand [argument ...]"}, {"scripting", 0, "Manages the libraries of functions.", "Depends on the subcommand"}},
-      {{"beach.function", -2, kWrite, kNoKey, RunFunctionCommand, "form [argument ...]", kAdmin | kServerOnly | kNotInScripts}, {"beach", kDocWrites, "Works like FUNCTION, but accepts a change that has already been made. Only the server runs it.", "The cost of FUNCTION"}},
+      {{.name = "fcall",
+        .arity = -3,
+        .route = kWrite,
+        .keys = kKeys,
+        .run = CallFunction,
+        .flags = kScripting},
+       {.syntax = kByName,
+        .summary = "Runs a function of a library atomically.",
+        .cost = kFunctionCost,
+        .key_flags = kExchangesValue}},
+      {{.name = "fcall_ro",
+        .arity = -3,
+        .route = kWrite,
+        .keys = kKeys,
+        .run = CallFunction,
+        .flags = kScripting | kOnlyReads},
+       {.syntax = kByName,
+        .summary = "Runs a function that has the flag no-writes.",
+        .cost = kFunctionCost,
+        .flags = kDocReads,
+        .key_flags = kReadsValue}},
+      {{.name = "function", .arity = -2, .route = kWrite, .run = RunFunctionCommand},
+       {.syntax = "subcommand [argument ...]",
+        .summary = "Manages the libraries of functions.",
+        .cost = "Depends on the subcommand"}},
+      {{.name = "beach.function",
+        .arity = -2,
+        .route = kWrite,
+        .run = RunFunctionCommand,
+        .flags = kAdmin | kServerOnly | kNotInScripts},
+       {.syntax = "form [argument ...]",
+        .summary = "Works like FUNCTION, but accepts a change that has already been made. Only the "
+                   "server runs it.",
+        .cost = "The cost of FUNCTION",
+        .group = "beach",
+        .flags = kDocWrites}},
   };
-  // clang-format on
   return kCommands;
 }
 

@@ -71,15 +71,38 @@ std::span<const CommandRow> SubstringCommands() {
   using enum Route;
   constexpr const char* kEditCost =
       "O(c) for c new bytes; the first change of a whole value of b bytes is O(b)";
-  // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"strlen", 2, kRead, kOneKey, StrLen, "key"}, {"string", kFastRead, "Returns the size of a value in bytes.", "O(1)", kInspectsKey}},
-      {{"append", 3, kWrite, kOneKey, Append, "key value"}, {"string", kFastWrite, "Adds bytes to the end of a value.", kEditCost, kInsertsValue}},
-      {{"getrange", 4, kRead, kOneKey, GetRange, "key start end"}, {"string", kDocReads, "Returns a range of the bytes of a value.", "O(r) for a range of r bytes", kReadsValue}},
-      {{"substr", 4, kRead, kOneKey, GetRange, "key start end"}, {"string", kDocReads, "Is an alias of GETRANGE.", "O(r) for a range of r bytes", kReadsValue}},
-      {{"setrange", 4, kWrite, kOneKey, SetRange, "key offset value"}, {"string", kDocWrites, "Overwrites the bytes of a value, starting at an offset.", kEditCost, kEditsValue}},
+      {{.name = "strlen", .arity = 2, .route = kRead, .keys = kOneKey, .run = StrLen},
+       {.syntax = "key",
+        .summary = "Returns the size of a value in bytes.",
+        .cost = "O(1)",
+        .flags = kFastRead,
+        .key_flags = kInspectsKey}},
+      {{.name = "append", .arity = 3, .route = kWrite, .keys = kOneKey, .run = Append},
+       {.syntax = "key value",
+        .summary = "Adds bytes to the end of a value.",
+        .cost = kEditCost,
+        .flags = kFastWrite,
+        .key_flags = kInsertsValue}},
+      {{.name = "getrange", .arity = 4, .route = kRead, .keys = kOneKey, .run = GetRange},
+       {.syntax = "key start end",
+        .summary = "Returns a range of the bytes of a value.",
+        .cost = "O(r) for a range of r bytes",
+        .flags = kDocReads,
+        .key_flags = kReadsValue}},
+      {{.name = "substr", .arity = 4, .route = kRead, .keys = kOneKey, .run = GetRange},
+       {.syntax = "key start end",
+        .summary = "Is an alias of GETRANGE.",
+        .cost = "O(r) for a range of r bytes",
+        .flags = kDocReads,
+        .key_flags = kReadsValue}},
+      {{.name = "setrange", .arity = 4, .route = kWrite, .keys = kOneKey, .run = SetRange},
+       {.syntax = "key offset value",
+        .summary = "Overwrites the bytes of a value, starting at an offset.",
+        .cost = kEditCost,
+        .flags = kDocWrites,
+        .key_flags = kEditsValue}},
   };
-  // clang-format on
   return kCommands;
 }
 
