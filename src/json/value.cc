@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "json/byte_search.h"
 
 namespace beachdb::json {
@@ -183,10 +184,7 @@ double ToDouble(std::string_view number) {
 }
 
 std::optional<std::int64_t> ToInteger(std::string_view value) {
-  std::int64_t result = 0;
-  const char* const end = value.data() + value.size();
-  const auto [stop, error] = std::from_chars(value.data(), end, result);
-  return error == std::errc() && stop == end ? std::optional(result) : std::nullopt;
+  return ParseNumber<std::int64_t>(value);
 }
 
 std::string FromDouble(double number) {

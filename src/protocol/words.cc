@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
-#include <charconv>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
+
+#include "base/parse_number.h"
 
 namespace beachdb::protocol {
 namespace {
@@ -50,11 +51,7 @@ bool TakeMatch(std::string_view& pattern, unsigned char byte) {
 }  // namespace
 
 std::optional<std::int64_t> ParseInteger(std::string_view text) {
-  if ((text.size() > 1 && text.front() == '0') || text.starts_with("-0")) return std::nullopt;
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end()) return std::nullopt;
-  return number;
+  return ParseCanonicalNumber<std::int64_t>(text);
 }
 
 std::optional<long double> ParseFloat(std::string_view text) {

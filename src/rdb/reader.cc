@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "rdb/foreign_data.h"
@@ -22,11 +23,8 @@ std::optional<std::uint32_t> VersionOfHeader(std::string_view bytes) {
   const bool is_valkey = bytes.starts_with("VALKEY");
   if (bytes.size() < kHeaderSize || (!is_valkey && !bytes.starts_with("REDIS")))
     return std::nullopt;
-  std::uint32_t version = 0;
-  for (const char digit : bytes.substr(0, kHeaderSize).substr(is_valkey ? 6 : 5)) {
-    if (digit < '0' || digit > '9') return std::nullopt;
-    version = version * 10 + static_cast<std::uint32_t>(digit - '0');
-  }
+  const std::string_view digits = bytes.substr(0, kHeaderSize).substr(is_valkey ? 6 : 5);
+  const std::uint32_t version = ParseNumber<std::uint32_t>(digits).value_or(0);
   if (version == 0 || is_valkey != (version >= kFirstValkeyVersion)) return std::nullopt;
   return version;
 }

@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <charconv>
 #include <csignal>
 #include <cstdlib>
 #include <string>
@@ -12,6 +11,7 @@
 
 #include "base/exit_safe.h"
 #include "base/mutex.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 
 namespace beachdb {
@@ -81,13 +81,9 @@ std::vector<std::string_view> Split(std::string_view text, char separator) {
   }
 }
 
-Result<std::uint64_t> ParseNumber(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) {
-    return Refuse("\"" + std::string(text) + "\" is not a number");
-  }
-  return number;
+Result<std::uint64_t> ParseCount(std::string_view text) {
+  if (const auto count = ParseNumber<std::uint64_t>(text)) return *count;
+  return Refuse("\"" + std::string(text) + "\" is not a number");
 }
 
 // Parses the ACTION part of a NAME=ACTION failpoint specification, such as "crash:3",
@@ -100,7 +96,7 @@ Result<FailpointOrder> ParseOrder(std::string_view text) {
     order.times = 1;
     if (parts.size() > 2) return Refuse("too many arguments in \"" + std::string(text) + "\"");
     if (parts.size() == 2) {
-      ASSIGN_OR_RETURN(const std::uint64_t pass, ParseNumber(parts[1]));
+      ASSIGN_OR_RETURN(const std::uint64_t pass, ParseCount(parts[1]));
       if (pass == 0) return Refuse("passes are counted from 1");
       order.after = pass - 1;
     }
@@ -114,11 +110,11 @@ Result<FailpointOrder> ParseOrder(std::string_view text) {
     }
     if (parts.size() > 1 && parts[1] == "enospc") order.code = Code::kNoSpace;
     if (parts.size() > 2) {
-      ASSIGN_OR_RETURN(order.times, ParseNumber(parts[2]));
+      ASSIGN_OR_RETURN(order.times, ParseCount(parts[2]));
       if (order.times == 0) order.times = FailpointOrder::kAlways;
     }
     if (parts.size() > 3) {
-      ASSIGN_OR_RETURN(order.after, ParseNumber(parts[3]));
+      ASSIGN_OR_RETURN(order.after, ParseCount(parts[3]));
     }
     return order;
   }

@@ -2,10 +2,9 @@
 
 #include <arpa/inet.h>
 
-#include <charconv>
-
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 
 namespace beachdb::net {
@@ -20,8 +19,9 @@ Result<Address> Address::Parse(std::string_view text, std::uint16_t default_port
   Address address{.port = default_port};
   const std::size_t colon = text.rfind(':');
   if (colon != std::string_view::npos && (text.find(':') == colon || text[colon - 1] == ']')) {
-    const auto [end, error] = std::from_chars(text.begin() + colon + 1, text.end(), address.port);
-    if (error != std::errc() || end != text.end()) return wrong;
+    const auto port = ParseNumber<std::uint16_t>(text.substr(colon + 1));
+    if (!port) return wrong;
+    address.port = *port;
     text = text.substr(0, colon);
   }
   if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
