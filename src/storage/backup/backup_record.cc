@@ -1,11 +1,11 @@
 #include "backup/backup_record.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 
@@ -18,27 +18,10 @@ constexpr std::string_view kTableSuffix = ".sst";
 constexpr std::string_view kManifestSuffix = ".manifest";
 constexpr std::size_t kIdentityChars = 36;
 
-bool IsDecimal(std::string_view text) {
-  return !text.empty() && text.size() <= 20 && (text == "0" || text.front() != '0') &&
-         text.find_first_not_of("0123456789") == std::string_view::npos;
-}
-
-template <typename Number>
-std::optional<Number> Parse(std::string_view text, int base) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
-std::optional<std::uint64_t> ParseDecimal(std::string_view text) {
-  return IsDecimal(text) ? Parse<std::uint64_t>(text, 10) : std::nullopt;
-}
-
 std::optional<std::uint32_t> ParseChecksum(std::string_view text) {
   const bool form =
       text.size() == 8 && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-  return form ? Parse<std::uint32_t>(text, 16) : std::nullopt;
+  return form ? ParseNumber<std::uint32_t, 16>(text) : std::nullopt;
 }
 
 // Returns the text before the next `separator`, and removes it and the separator from `text`.
@@ -65,7 +48,7 @@ class LineReader {
   }
   Status TakeNumber(std::string_view name, std::uint64_t& number) {
     ASSIGN_OR_RETURN(const std::string_view rest, Take(name));
-    const auto parsed = ParseDecimal(rest);
+    const auto parsed = ParseCanonicalNumber<std::uint64_t>(rest);
     if (!parsed) return Wrong(fmt::format("want \"{} <number>\"", name), rest);
     number = *parsed;
     return OkStatus();
@@ -73,8 +56,8 @@ class LineReader {
   Status TakeFile(std::string_view name, StoredFile& file) {
     ASSIGN_OR_RETURN(const std::string_view line, Take(name));
     std::string_view rest = line;
-    const auto number = ParseDecimal(TakeUntil(rest, ' '));
-    const auto size = ParseDecimal(TakeUntil(rest, ' '));
+    const auto number = ParseCanonicalNumber<std::uint64_t>(TakeUntil(rest, ' '));
+    const auto size = ParseCanonicalNumber<std::uint64_t>(TakeUntil(rest, ' '));
     const auto checksum = ParseChecksum(rest);
     if (!number || !size || !checksum) {
       return Wrong(fmt::format("want \"{} <number> <bytes> <8 hex digits>\"", name), line);
@@ -194,7 +177,7 @@ std::optional<std::uint64_t> ParseRecordName(std::string_view name) {
   if (!name.ends_with(kRecordSuffix)) return std::nullopt;
   std::string_view digits = name.substr(0, name.size() - kRecordSuffix.size());
   while (digits.size() > 1 && digits.front() == '0') digits.remove_prefix(1);
-  const auto id = ParseDecimal(digits);
+  const auto id = ParseCanonicalNumber<std::uint64_t>(digits);
   return id && RecordName(*id) == name ? id : std::nullopt;
 }
 
@@ -213,8 +196,8 @@ bool IsStoredName(std::string_view name) {
   rest.remove_prefix(kIdentityChars + 1);
   std::string_view digits = TakeUntil(rest, '-');
   while (digits.size() > 1 && digits.front() == '0') digits.remove_prefix(1);
-  const auto number = ParseDecimal(digits);
-  const auto size = ParseDecimal(TakeUntil(rest, '-'));
+  const auto number = ParseCanonicalNumber<std::uint64_t>(digits);
+  const auto size = ParseCanonicalNumber<std::uint64_t>(TakeUntil(rest, '-'));
   const auto checksum = ParseChecksum(rest);
   if (!number || !size || !checksum) return false;
   return StoredName(*database, {*number, *size, *checksum},

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
+
 namespace beachdb {
 
 namespace {
@@ -17,22 +19,14 @@ constexpr std::size_t kDigitsMin = 6;
 // Parses the number in a file name, or returns nullopt if `digits` is not a valid number. The
 // digits must be zero-padded exactly as the format "{:06}" pads them, so that two different names
 // never map to the same file number.
-std::optional<std::uint64_t> ParseNumber(std::string_view digits) {
+std::optional<std::uint64_t> ParseFileNumber(std::string_view digits) {
   if (digits.size() < kDigitsMin || digits.size() > 20) return std::nullopt;
   if (digits.size() > kDigitsMin && digits[0] == '0') return std::nullopt;
-  std::uint64_t number = 0;
-  for (const char c : digits) {
-    if (c < '0' || c > '9') return std::nullopt;
-    if (__builtin_mul_overflow(number, 10u, &number)) return std::nullopt;
-    if (__builtin_add_overflow(number, static_cast<unsigned>(c - '0'), &number)) {
-      return std::nullopt;
-    }
-  }
-  return number;
+  return ParseNumber<std::uint64_t>(digits);
 }
 
 std::optional<ParsedName> Numbered(FileType type, std::string_view digits) {
-  const std::optional<std::uint64_t> number = ParseNumber(digits);
+  const std::optional<std::uint64_t> number = ParseFileNumber(digits);
   if (!number.has_value()) return std::nullopt;
   return ParsedName{type, *number};
 }
@@ -76,7 +70,7 @@ std::optional<ParsedName> ParseFileName(std::string_view name) {
   if (name.starts_with(kNextCurrentPrefix) && name.ends_with(kNextCurrentSuffix)) {
     name.remove_prefix(kNextCurrentPrefix.size());
     name.remove_suffix(std::min(name.size(), kNextCurrentSuffix.size()));
-    if (ParseNumber(name)) return ParsedName{FileType::kTemporary};
+    if (ParseFileNumber(name)) return ParsedName{FileType::kTemporary};
   }
   return std::nullopt;
 }

@@ -2,14 +2,13 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <string>
-#include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/coding.h"
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "format/byte_labels.h"
@@ -472,10 +471,7 @@ Result<TablePart> ParseTablePart(std::string_view text) {
   for (const auto& known : kParts) {
     if (text == known.name) return TablePart{known.kind};
   }
-  std::uint32_t block = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), block);
-  if (error == std::errc() && end == text.data() + text.size())
-    return TablePart{Part::kData, block};
+  if (const auto block = ParseNumber<std::uint32_t>(text)) return TablePart{Part::kData, *block};
   return Error(Code::kInvalidArgument,
                fmt::format("part of a table: expected the number of a data block, header, filter, "
                            "index, properties or footer, found {}",

@@ -1,6 +1,5 @@
 #include "tree/ingested_tables.h"
 
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -8,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/failpoint.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/text_line.h"
@@ -26,20 +26,13 @@ std::string_view TakeWord(std::string_view& words) {
   return word;
 }
 
-std::optional<std::uint64_t> ParseNumber(std::string_view digits) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  if (error != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
-  return number;
-}
-
 std::optional<std::pair<std::uint64_t, FileIdentity>> ParseNote(std::string_view line) {
   const auto decoded = DecodeTextLine(line, kIngestedName);
   if (!decoded.ok() || !decoded->starts_with(kLabel)) return std::nullopt;
   std::string_view words = std::string_view(*decoded).substr(kLabel.size());
-  const auto number = ParseNumber(TakeWord(words));
+  const auto number = ParseNumber<std::uint64_t>(TakeWord(words));
   const auto database = ParseDatabaseId(TakeWord(words));
-  const auto original_number = ParseNumber(TakeWord(words));
+  const auto original_number = ParseNumber<std::uint64_t>(TakeWord(words));
   if (!number || !database.ok() || !original_number) return std::nullopt;
   return std::pair(*number, FileIdentity{*database, *original_number});
 }

@@ -1,10 +1,10 @@
 #include "wal/feed_state.h"
 
-#include <charconv>
 #include <initializer_list>
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "format/text_line.h"
 
@@ -36,15 +36,15 @@ Status TakeFeedNumbers(std::string_view& rest, std::string_view label,
     return BadFeedState(fmt::format("want a line \"{}\" with {} numbers", label, fields.size()));
   };
   if (!line.starts_with(label)) return bad();
-  const char* at = line.data() + label.size();
-  const char* const end = line.data() + line.size();
+  std::string_view numbers = std::string_view(line).substr(label.size());
   for (std::uint64_t* field : fields) {
-    if (at == end || *at != ' ') return bad();
-    const auto parsed = std::from_chars(at + 1, end, *field);
-    if (parsed.ec != std::errc()) return bad();
-    at = parsed.ptr;
+    if (!numbers.starts_with(' ')) return bad();
+    numbers.remove_prefix(1);
+    const auto number = TakeLeadingNumber<std::uint64_t>(numbers);
+    if (!number) return bad();
+    *field = *number;
   }
-  return at == end ? OkStatus() : bad();
+  return numbers.empty() ? OkStatus() : bad();
 }
 
 bool IsOrdered(const FeedState& state) {

@@ -1,26 +1,16 @@
 #include "write/value_update.h"
 
-#include <charconv>
 #include <optional>
 #include <string>
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 
 namespace beachdb {
 namespace {
-
-// Returns the number that `text` spells. Like Redis, it accepts only the shortest spelling.
-std::optional<std::int64_t> ParseCounter(std::string_view text) {
-  std::int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || stop != end) return std::nullopt;
-  if (text != "0" && text[text.front() == '-' ? 1 : 0] == '0') return std::nullopt;
-  return number;
-}
 
 Error CannotUpdate(const ValueUpdate& update, std::string_view why) {
   return {Code::kInvalidArgument, fmt::format("cannot {} to key '{}': {}",
@@ -36,7 +26,8 @@ Status PutKeepingTtl(std::string_view key, std::string_view value, Moment expire
 }
 
 Result<std::int64_t> PutSum(const ValueUpdate& update, const KeyState& old, WriteBatch& batch) {
-  const std::optional<std::int64_t> before = old.exists ? ParseCounter(old.value) : 0;
+  const std::optional<std::int64_t> before =
+      old.exists ? ParseCanonicalNumber<std::int64_t>(old.value) : 0;
   if (!before.has_value()) {
     return CannotUpdate(update, "its value '" + EscapeBytes(old.value) +
                                     "' is not a signed 64-bit decimal integer: overwrite it with "
