@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "objects/ascii.h"
 
 namespace beachdb::objects {
@@ -23,7 +24,7 @@ std::string SpreadPath(std::string_view name) {
   const std::size_t slash = name.rfind('/');
   const std::size_t start = slash == std::string_view::npos ? 0 : slash + 1;
   const std::string_view digits = name.substr(start, kNumberDigits);
-  const std::optional<std::uint64_t> number = WholeNumber(digits);
+  const std::optional<std::uint64_t> number = ParseNumber<std::uint64_t>(digits);
   if (digits.size() < kNumberDigits || !number || *number < kNumbersPerFolder) {
     return std::string(name);
   }
@@ -33,7 +34,8 @@ std::string SpreadPath(std::string_view name) {
 }
 
 bool IsNumberFolder(std::string_view entry) {
-  return entry.starts_with(kNumberFolderMark) && WholeNumber(DigitsOfFolder(entry)).has_value();
+  return entry.starts_with(kNumberFolderMark) &&
+         ParseNumber<std::uint64_t>(DigitsOfFolder(entry)).has_value();
 }
 
 std::string_view DigitsOfFolder(std::string_view entry) {

@@ -7,6 +7,7 @@
 #include <curl/curl.h>
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "io/system_authorities.h"
@@ -66,7 +67,7 @@ class ReplyCollector {
     if (line.starts_with("HTTP/")) {
       // The final reply can follow "100 Continue", or the reply of a proxy.
       const std::string_view status = line.substr(line.find(' ') + 1, 3);
-      reply_ = {.status = static_cast<int>(WholeNumber(status).value_or(0))};
+      reply_ = {.status = static_cast<int>(ParseNumber<std::uint64_t>(status).value_or(0))};
       headers_ended_ = false;
     } else if (line.empty()) {
       headers_ended_ = true;
@@ -85,7 +86,8 @@ class ReplyCollector {
     }
     const std::size_t limit = succeeded() ? request_.reply_bytes_max : kErrorBodyBytesMax;
     if (reply_.body.empty()) {
-      const std::size_t announced = WholeNumber(reply_.Header("content-length")).value_or(0);
+      const std::size_t announced =
+          ParseNumber<std::uint64_t>(reply_.Header("content-length")).value_or(0);
       reply_.body.reserve(std::min({announced, limit, kReservedBytesMax}));
     }
     const std::size_t room = limit - reply_.body.size();

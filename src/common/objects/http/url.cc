@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "objects/ascii.h"
 #include "objects/object_names.h"
 
@@ -55,7 +56,9 @@ std::optional<Endpoint> SplitEndpoint(std::string_view url) {
       bracket == 0 ? IsWordOf(host, "-._")
                    : bracket + 1 == host.size() && IsWordOf(host.substr(1, bracket - 1), ":.");
   const std::uint64_t port =
-      endpoint.port.empty() ? 1 : WholeNumber(authority.substr(host.size() + 1)).value_or(0);
+      endpoint.port.empty()
+          ? 1
+          : ParseNumber<std::uint64_t>(authority.substr(host.size() + 1)).value_or(0);
   const bool good_path = endpoint.path.empty() || (IsWordOf(endpoint.path, "/-._~") &&
                                                    CheckObjectName(endpoint.path.substr(1)).ok());
   if (!good_host || port == 0 || port > UINT16_MAX || !good_path) return std::nullopt;

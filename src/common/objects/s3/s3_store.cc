@@ -13,6 +13,7 @@
 #include <openssl/evp.h>
 
 #include "base/base64.h"
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "objects/ascii.h"
@@ -59,7 +60,7 @@ Status CheckRange(const HttpReply& reply, std::uint64_t offset, std::size_t want
   const std::size_t size = reply.body.size();
   const std::string start = fmt::format("bytes {}-{}/", offset, offset + size - 1);
   if (range.starts_with(start) && !reply.is_cut_off &&
-      (size == wanted || WholeNumber(range.substr(start.size())) == offset + size)) {
+      (size == wanted || ParseNumber<std::uint64_t>(range.substr(start.size())) == offset + size)) {
     return OkStatus();
   }
   return Error(Code::kIoError,

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "objects/ascii.h"
 #include "objects/http/xml_reader.h"
@@ -21,7 +22,8 @@ std::optional<std::string> DecodeListedKey(std::string_view text) {
       continue;
     }
     if (at + 2 >= text.size()) return std::nullopt;
-    const std::optional<std::uint64_t> byte = WholeNumber(text.substr(at + 1, 2), 16);
+    const std::optional<std::uint64_t> byte =
+        ParseNumber<std::uint64_t, 16>(text.substr(at + 1, 2));
     if (!byte) return std::nullopt;
     key += static_cast<char>(*byte);
     at += 2;
@@ -36,7 +38,7 @@ class ListPageBuilder {
     if (path == "/ListBucketResult/Contents/Key") {
       key_ = text;
     } else if (path == "/ListBucketResult/Contents/Size") {
-      size_ = WholeNumber(TrimBlanks(text));
+      size_ = ParseNumber<std::uint64_t>(TrimBlanks(text));
     } else if (path == "/ListBucketResult/Contents") {
       if (key_.empty() || !size_) incomplete_ = true;
       page_.objects.push_back({.name = std::exchange(key_, {}), .size = size_.value_or(0)});

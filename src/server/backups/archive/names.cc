@@ -7,6 +7,7 @@
 
 #include "archive/clock_steps.h"
 #include "archive/text_object.h"
+#include "base/parse_number.h"
 
 namespace beachdb::archive {
 namespace {
@@ -30,12 +31,6 @@ std::optional<std::uint64_t> NumberInName(std::string_view name, std::string_vie
   return ParsePaddedNumber(name);
 }
 
-std::optional<std::uint32_t> ParseNumberOf32Bits(std::string_view text) {
-  const std::optional<std::uint64_t> number = ParsePlainNumber(text);
-  if (!number || *number > UINT32_MAX) return std::nullopt;
-  return static_cast<std::uint32_t>(*number);
-}
-
 }  // namespace
 
 std::string TimelineText(std::uint64_t timeline) { return fmt::format("{:016x}", timeline); }
@@ -53,7 +48,7 @@ std::string LogText(LogId log) { return fmt::format("{:016x}-{}", log.timeline, 
 
 std::optional<LogId> ParseLogText(std::string_view text) {
   const std::optional<std::uint64_t> timeline = ParseTimeline(TakeField(text, '-'));
-  const std::optional<std::uint32_t> number = ParseNumberOf32Bits(text);
+  const std::optional<std::uint32_t> number = ParseCanonicalNumber<std::uint32_t>(text);
   if (!timeline || !number) return std::nullopt;
   return LogId{*timeline, *number};
 }
@@ -158,7 +153,7 @@ std::optional<LogEvent> ParseEventName(LogId log, std::string_view name) {
     return LogEvent{*time_ms, *position, LogEventKind::kMassDelete, 0, *keys};
   }
   if (SkipNamePrefix(name, "flushdb-")) {
-    const std::optional<std::uint32_t> database = ParseNumberOf32Bits(name);
+    const std::optional<std::uint32_t> database = ParseCanonicalNumber<std::uint32_t>(name);
     if (!database) return std::nullopt;
     return LogEvent{*time_ms, *position, LogEventKind::kFlushDb, *database};
   }

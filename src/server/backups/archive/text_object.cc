@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "objects/ascii.h"
@@ -39,19 +40,18 @@ Result<std::string_view> WithoutEndLine(std::string_view text) {
 }  // namespace
 
 std::optional<std::uint64_t> ParsePlainNumber(std::string_view text) {
-  if (text.size() > 1 && text.front() == '0') return std::nullopt;
-  return objects::WholeNumber(text);
+  return ParseCanonicalNumber<std::uint64_t>(text);
 }
 
 std::optional<std::uint64_t> ParsePaddedNumber(std::string_view text) {
   if (text.size() != 20) return std::nullopt;
-  return objects::WholeNumber(text);
+  return ParseNumber<std::uint64_t>(text);
 }
 
 std::optional<std::uint64_t> ParseHexDigits(std::string_view text, std::size_t digits) {
   if (text.size() != digits || text.find_first_not_of("0123456789abcdef") != std::string_view::npos)
     return std::nullopt;
-  return objects::WholeNumber(text, 16);
+  return ParseNumber<std::uint64_t, 16>(text);
 }
 
 std::string_view TakeField(std::string_view& text, char separator) {
