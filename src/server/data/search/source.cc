@@ -1,11 +1,11 @@
 #include "search/source.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "json/select.h"
@@ -38,10 +38,8 @@ Error WrongJsonType(const Field& field, std::string_view value) {
 
 std::optional<double> ParseFieldNumber(std::string_view text) {
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end() || std::isnan(number)) return std::nullopt;
-  return number;
+  const std::optional<double> number = ParseNumber<double>(text);
+  return number && !std::isnan(*number) ? number : std::nullopt;
 }
 
 Result<bool> Source::Open(std::string_view key) {

@@ -17,7 +17,8 @@
 
 namespace beachdb::search {
 
-// Parses the number in a field of a hash. Returns nullopt for any other text.
+// Parses a decimal number or an infinity, as a field of a hash or a query spells it. Returns
+// nullopt for any other text.
 std::optional<double> ParseFieldNumber(std::string_view text);
 
 // The values of one field of a document. Only the member for the field's type is filled.

@@ -1,12 +1,11 @@
 #include "search/aggregate/expression.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <limits>
-#include <system_error>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
@@ -185,11 +184,9 @@ class Expression::Parser {
   }
 
   Status ParseDigits() {
-    double number = 0;
-    const auto parsed = std::from_chars(rest_.data(), rest_.data() + rest_.size(), number);
-    if (parsed.ec != std::errc()) return Expected("a number in the range of a double");
-    rest_.remove_prefix(static_cast<std::size_t>(parsed.ptr - rest_.data()));
-    EmitLiteral(Value::Number(number));
+    const std::optional<double> number = TakeLeadingNumber<double>(rest_);
+    if (!number) return Expected("a number in the range of a double");
+    EmitLiteral(Value::Number(*number));
     return OkStatus();
   }
 

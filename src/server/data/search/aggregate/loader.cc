@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/try.h"
+#include "search/source.h"
 
 namespace beachdb::search::aggregate {
 
@@ -75,7 +76,7 @@ Result<Value> Loader::ReadStored(const Selector& selector, Document& document) {
   if (loaded->kind == Loaded::Kind::kNull) return Value::Null();
   // A JSON number beyond the range of a double stays a text.
   const std::optional<double> number =
-      loaded->kind == Loaded::Kind::kNumber ? ParseNumber(loaded->text) : std::nullopt;
+      loaded->kind == Loaded::Kind::kNumber ? ParseFieldNumber(loaded->text) : std::nullopt;
   return number ? Value::Number(*number) : Value::Text(meter_, loaded->text);
 }
 

@@ -15,6 +15,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
+#include "search/source.h"
 
 namespace beachdb::search::aggregate {
 namespace {
@@ -217,7 +218,7 @@ constexpr ReducerKind kReducerKinds[] = {
 // Returns nullopt if the arguments have the form, and otherwise a description of the form.
 std::optional<std::string> Mismatch(Form form, std::span<const std::string_view> arguments) {
   const std::size_t count = arguments.size();
-  const double number = count == 2 ? ParseNumber(arguments[1]).value_or(-1) : -1;
+  const double number = count == 2 ? ParseFieldNumber(arguments[1]).value_or(-1) : -1;
   switch (form) {
     case Form::kNothing:
       if (count != 0) return "no arguments";
@@ -263,7 +264,7 @@ Result<Reducer> Reducer::Parse(std::string_view name, std::span<const std::strin
   Reducer reducer = {kind->new_accumulator};
   if (arguments.empty()) return reducer;
   ASSIGN_OR_RETURN(reducer.slot, scope.FindProperty(PropertyName(arguments[0])));
-  if (arguments.size() == 2) reducer.number = ParseNumber(arguments[1]).value_or(0);
+  if (arguments.size() == 2) reducer.number = ParseFieldNumber(arguments[1]).value_or(0);
   if (arguments.size() > 2) {
     ASSIGN_OR_RETURN(const Slot slot, scope.FindProperty(PropertyName(arguments[2])));
     reducer.by = {slot, arguments.size() == 4 && protocol::Is(arguments[3], "desc")};

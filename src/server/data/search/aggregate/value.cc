@@ -4,9 +4,9 @@
 #include <array>
 #include <charconv>
 #include <cmath>
-#include <system_error>
 
 #include "base/try.h"
+#include "search/source.h"
 
 namespace beachdb::search::aggregate {
 
@@ -39,7 +39,7 @@ bool Value::IsTrue() const {
 
 std::optional<double> Value::ToNumber() const {
   if (kind() == Kind::kNumber) return number();
-  return kind() == Kind::kText ? ParseNumber(text()) : std::nullopt;
+  return kind() == Kind::kText ? ParseFieldNumber(text()) : std::nullopt;
 }
 
 std::uint64_t Value::work() const {
@@ -74,15 +74,6 @@ Result<Value> ListBuilder::Finish(Meter& meter) && {
   RETURN_IF_ERROR(allowance_.Grow(meter, kNodeBytes + sizeof(Value::ListBody)));
   return Value(std::make_shared<const Value::ListBody>(
       Value::ListBody{std::move(allowance_), std::move(elements_), work_}));
-}
-
-std::optional<double> ParseNumber(std::string_view text) {
-  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  double number = 0;
-  const char* const end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, number);
-  if (parsed.ec != std::errc() || parsed.ptr != end || std::isnan(number)) return std::nullopt;
-  return number;
 }
 
 std::string FormatNumber(double number) {

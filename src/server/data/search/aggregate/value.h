@@ -86,8 +86,6 @@ class ListBuilder {
 using Slot = std::uint32_t;
 using Values = std::vector<Value>;
 
-// Parses a decimal number or an infinity.
-std::optional<double> ParseNumber(std::string_view text);
 // Formats a number as Redis does in aggregations: an integer of up to 64 bits with all its digits,
 // and any other number with 12 significant digits.
 std::string FormatNumber(double number);

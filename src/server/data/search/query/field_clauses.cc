@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "search/analyzer.h"
+#include "search/source.h"
 
 namespace beachdb::search {
 namespace {
@@ -162,7 +163,7 @@ Result<FieldNumber> TakeFilterField(Words& rest, const Schema& schema, std::stri
 Result<RangeBound> TakeFilterBound(Words& rest, std::string_view option) {
   ASSIGN_OR_RETURN(const std::string_view text, TakeValue(rest, option));
   const bool is_exclusive = text.starts_with('(');
-  if (const std::optional<double> number = ParseQueryNumber(text.substr(is_exclusive ? 1 : 0)))
+  if (const std::optional<double> number = ParseFieldNumber(text.substr(is_exclusive ? 1 : 0)))
     return RangeBound{*number, is_exclusive};
   return InvalidQuery(fmt::format("{} needs a number, not `{}`", option, EscapeBytes(text)));
 }

@@ -1,7 +1,6 @@
 #include "search/query/query_text.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <utility>
 
@@ -11,19 +10,11 @@
 #include "base/try.h"
 #include "search/analyzer.h"
 #include "search/query/query.h"
+#include "search/source.h"
 
 namespace beachdb::search {
 
 bool IsQuerySpace(char byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
-
-std::optional<double> ParseQueryNumber(std::string_view text) {
-  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  double number = 0;
-  const char* const end = text.data() + text.size();
-  const std::from_chars_result read = std::from_chars(text.data(), end, number);
-  if (read.ec != std::errc() || read.ptr != end || std::isnan(number)) return std::nullopt;
-  return number;
-}
 
 void QueryText::SkipSpaces() {
   while (!rest_.empty() && IsQuerySpace(rest_.front())) rest_.remove_prefix(1);
@@ -135,7 +126,7 @@ Result<double> QueryText::TakeNumber() {
     sign = text == "-" ? -1 : 1;
     ASSIGN_OR_RETURN(text, TakeArgument());
   }
-  if (const std::optional<double> number = ParseQueryNumber(text)) return sign * *number;
+  if (const std::optional<double> number = ParseFieldNumber(text)) return sign * *number;
   return SyntaxError(fmt::format("`{}` is not a number", EscapeBytes(text)));
 }
 

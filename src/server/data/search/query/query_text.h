@@ -69,7 +69,5 @@ class QueryText {
 };
 
 bool IsQuerySpace(char byte);
-// Parses a number or an infinity. Returns nullopt for any other text.
-std::optional<double> ParseQueryNumber(std::string_view text);
 
 }  // namespace beachdb::search

@@ -17,6 +17,7 @@
 #include "search/aggregate/pipeline.h"
 #include "search/aggregate/plan.h"
 #include "search/query/matches.h"
+#include "search/source.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
@@ -36,7 +37,7 @@ Status SkipCursorOptions(search::Words& rest) {
   while (search::TakeKeyword(rest, "count") || search::TakeKeyword(rest, "maxidle")) {
     ASSIGN_OR_RETURN(const std::string_view number, search::TakeValue(rest, "WITHCURSOR"));
     // redis-py sends MAXIDLE with a fraction.
-    if (aggregate::ParseNumber(number).value_or(-1) < 0)
+    if (search::ParseFieldNumber(number).value_or(-1) < 0)
       return InvalidArgument("COUNT and MAXIDLE of WITHCURSOR take a number of at least 0");
   }
   return OkStatus();
