@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "text/numbers.h"
 
@@ -51,9 +52,8 @@ CgroupLimit KernelNumber(std::string_view text, std::string_view label = "") {
   const std::size_t at = text.find(label);
   if (at == std::string_view::npos) return std::nullopt;
   text.remove_prefix(std::min(text.find_first_not_of(' ', at + label.size()), text.size()));
-  std::uint64_t number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  return parsed.ec == std::errc() && number > 0 ? CgroupLimit(number) : std::nullopt;
+  const std::uint64_t number = TakeLeadingNumber<std::uint64_t>(text).value_or(0);
+  return number > 0 ? CgroupLimit(number) : std::nullopt;
 }
 
 CgroupLimit LowerLimit(CgroupLimit a, CgroupLimit b) { return !a || (b && *b < *a) ? b : a; }

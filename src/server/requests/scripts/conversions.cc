@@ -1,7 +1,6 @@
 #include "scripts/conversions.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -10,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/parse_number.h"
 #include "protocol/double_text.h"
 #include "scripts/context.h"
 
@@ -24,13 +24,6 @@ std::string_view TakeLine(std::string_view& resp, std::size_t size) {
   const std::string_view line = resp.substr(0, size);
   resp.remove_prefix(size + 2);
   return line;
-}
-
-template <typename Number>
-Number ParseNumber(std::string_view text) {
-  Number number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
 }
 
 // Replaces the value on top of the stack with a table that holds it in `field`.
@@ -210,10 +203,10 @@ void PushReply(lua_State* lua, std::string_view& resp) {
   const std::string_view line = TakeLine(resp, line_size).substr(1);
   switch (type) {
     case ':':
-      return lua_pushnumber(lua, static_cast<double>(ParseNumber<std::int64_t>(line)));
+      return lua_pushnumber(lua, static_cast<double>(ParseNumber<std::int64_t>(line).value_or(0)));
     case '$':
       if (line[0] == '-') return lua_pushboolean(lua, 0);
-      return PushString(lua, TakeLine(resp, ParseNumber<std::size_t>(line)));
+      return PushString(lua, TakeLine(resp, ParseNumber<std::size_t>(line).value_or(0)));
     case '+':
       return PushTagged(lua, "ok", line);
     case '-':
@@ -223,10 +216,10 @@ void PushReply(lua_State* lua, std::string_view& resp) {
     case '#':
       return lua_pushboolean(lua, line == "t" ? 1 : 0);
     case ',':
-      lua_pushnumber(lua, ParseNumber<double>(line));
+      lua_pushnumber(lua, ParseNumber<double>(line).value_or(0));
       return WrapInTable(lua, "double");
     case '=': {
-      const std::string_view text = TakeLine(resp, ParseNumber<std::size_t>(line));
+      const std::string_view text = TakeLine(resp, ParseNumber<std::size_t>(line).value_or(0));
       PushTagged(lua, "format", text.substr(0, 3));
       PushString(lua, text.substr(4));
       lua_setfield(lua, -2, "string");
@@ -234,7 +227,7 @@ void PushReply(lua_State* lua, std::string_view& resp) {
     }
     default:
       if (line[0] == '-') return lua_pushboolean(lua, 0);
-      return PushAggregate(lua, type, ParseNumber<int>(line), resp);
+      return PushAggregate(lua, type, ParseNumber<int>(line).value_or(0), resp);
   }
 }
 

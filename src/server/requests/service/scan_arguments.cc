@@ -1,8 +1,8 @@
 #include "service/scan_arguments.h"
 
-#include <charconv>
 #include <string>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "protocol/words.h"
 #include "service/auth/users.h"
@@ -34,11 +34,8 @@ Result<RangeQuery> ParseRangeQuery(Arguments args, std::size_t i, const User& us
 // As in Redis, a cursor may have a plus sign and leading zeros.
 Result<std::uint64_t> ParseCursor(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);
-  std::uint64_t cursor = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
-  if (error != std::errc() || end != text.data() + text.size())
-    return InvalidArgument("invalid cursor");
-  return cursor;
+  if (const auto cursor = ParseNumber<std::uint64_t>(text)) return *cursor;
+  return InvalidArgument("invalid cursor");
 }
 
 Result<ScanQuery> ParseScanQuery(Arguments args) {

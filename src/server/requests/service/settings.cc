@@ -1,13 +1,13 @@
 #include "service/settings.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "protocol/words.h"
 #include "service/directives/directive_table.h"
@@ -370,11 +370,9 @@ std::optional<std::uint64_t> ParseSettingValue(const Setting& setting, std::stri
   }
   if (setting.type == Type::kPort && text == "off") return kPortOff;
   if (text == "0") return 0;
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || (setting.type == Type::kPort && number == kPortOff))
-    return std::nullopt;
-  text = {end, text.end()};
+  const std::optional<std::uint64_t> count = TakeLeadingNumber<std::uint64_t>(text);
+  if (!count || (setting.type == Type::kPort && *count == kPortOff)) return std::nullopt;
+  const std::uint64_t number = *count;
   if (text.starts_with(' ')) text.remove_prefix(1);
   for (const Unit& unit : kDecimalSizeUnits) {
     if (setting.number == &Settings::maxmemory && text == unit.name &&

@@ -1,11 +1,11 @@
 #include "types/hash/member_table.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <utility>
 
 #include "base/coding.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "types/long_names.h"
 
@@ -83,11 +83,7 @@ Result<std::vector<Member>> SampleWithSeeks(const MemberTable& table, std::uint6
 }  // namespace
 
 std::optional<std::int64_t> IntegerOfMember(std::string_view name) {
-  if (name.starts_with("-0") || (name.size() > 1 && name.front() == '0')) return std::nullopt;
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
-  if (error != std::errc() || end != name.data() + name.size()) return std::nullopt;
-  return number;
+  return ParseCanonicalNumber<std::int64_t>(name);
 }
 
 bool MemberTable::NextPacked(Packed& entry) const {

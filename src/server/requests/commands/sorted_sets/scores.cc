@@ -2,12 +2,12 @@
 
 #include <cctype>
 #include <cerrno>
-#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <cstdlib>
 #include <string>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "service/errors.h"
 
@@ -20,10 +20,11 @@ struct Number {
 };
 
 // Accepts what strtod accepts, except NaN. That includes leading spaces and an empty text.
-std::optional<Number> ParseNumber(std::string_view text) {
+std::optional<Number> ParseLikeStrtod(std::string_view text) {
   Number number;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number.value);
-  if (error != std::errc() || end != text.data() + text.size()) {
+  if (const std::optional<double> plain = ParseNumber<double>(text)) {
+    number.value = *plain;
+  } else {
     const std::string terminated(text);
     char* stop = nullptr;
     errno = 0;
@@ -38,7 +39,7 @@ enum class Side : std::uint8_t { kMin, kMax };
 
 Result<std::string> ParseScoreBound(std::string_view text, Side side) {
   const bool is_exclusive = text.starts_with('(');
-  const std::optional<Number> number = ParseNumber(text.substr(is_exclusive ? 1 : 0));
+  const std::optional<Number> number = ParseLikeStrtod(text.substr(is_exclusive ? 1 : 0));
   if (!number) return InvalidArgument("min or max is not a float");
   const bool is_after_score = is_exclusive == (side == Side::kMin);
   return types::SortKey(types::CodeOfScore(number->value) + (is_after_score ? 1 : 0));
@@ -59,7 +60,7 @@ Result<types::NameBound> ParseNameBound(std::string_view text, Side side) {
 std::optional<double> ParseScore(std::string_view text) {
   if (text.empty() || std::isspace(static_cast<unsigned char>(text.front())) != 0)
     return std::nullopt;
-  const std::optional<Number> number = ParseNumber(text);
+  const std::optional<Number> number = ParseLikeStrtod(text);
   return number && !number->is_out_of_range ? std::optional(number->value) : std::nullopt;
 }
 

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "service/errors.h"
 #include "service/keyspace.h"
@@ -17,8 +18,9 @@ namespace {
 
 bool ParseIdPart(std::string_view text, std::uint64_t& number) {
   if (text.starts_with('+')) text.remove_prefix(1);
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size();
+  const std::optional<std::uint64_t> parsed = ParseNumber<std::uint64_t>(text);
+  number = parsed.value_or(0);
+  return parsed.has_value();
 }
 
 bool IsExcludedBound(std::string_view text) { return text.size() > 1 && text.front() == '('; }

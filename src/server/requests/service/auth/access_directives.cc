@@ -1,11 +1,11 @@
 #include "service/auth/access_directives.h"
 
 #include <algorithm>
-#include <charconv>
 #include <sstream>
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
@@ -60,12 +60,6 @@ bool IsReloadedDirective(std::string_view name) {
          (name.starts_with("tls-") && name != "tls-port");
 }
 
-std::optional<std::uint16_t> ParseInBase(std::string_view text, int base) {
-  std::uint16_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number, base);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
-}
-
 // Returns the value in the form in which it is stored.
 Result<std::string> CheckAccessValue(const AccessDirective& directive, const std::string& value) {
   const auto expected = [&](std::string_view what) {
@@ -89,9 +83,10 @@ Result<std::string> CheckAccessValue(const AccessDirective& directive, const std
     if (!is_usable)
       return expected("TLSv1.2, TLSv1.3 or both, because beachd has no older version");
   }
-  if (directive.form == AccessForm::kPort && !ParseInBase(value, 10))
+  if (directive.form == AccessForm::kPort && !ParseNumber<std::uint16_t>(value))
     return expected("a port number from 0 to 65535");
-  if (directive.form == AccessForm::kMode && ParseInBase(value, 8).value_or(UINT16_MAX) > 0777)
+  if (directive.form == AccessForm::kMode &&
+      ParseNumber<std::uint16_t, 8>(value).value_or(UINT16_MAX) > 0777)
     return expected("octal permissions such as 770");
   return value;
 }
@@ -108,7 +103,7 @@ Status DisableCommand(AccessSettings& access, std::span<const std::string> value
 }
 
 std::uint16_t TlsPortOf(const AccessSettings& access) {
-  return ParseInBase(access.Get("tls-port"), 10).value_or(0);
+  return ParseNumber<std::uint16_t>(access.Get("tls-port")).value_or(0);
 }
 
 // Our own options for the files override Redis's directives.
@@ -165,7 +160,7 @@ Status ApplyAccessDirective(Settings& settings, std::string_view name,
   if (name == "protected-mode") access.protected_mode = value == "yes";
   if (name == "unixsocket") settings.unix_socket = value;
   if (name.starts_with("unixsocket"))
-    access.socket_mode = ParseInBase(access.Get("unixsocketperm"), 8).value_or(0);
+    access.socket_mode = ParseNumber<std::uint16_t, 8>(access.Get("unixsocketperm")).value_or(0);
   return OkStatus();
 }
 

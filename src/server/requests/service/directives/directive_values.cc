@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <cstdint>
 #include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "protocol/words.h"
 #include "service/auth/access_directives.h"
@@ -30,12 +30,10 @@ std::optional<std::uint64_t> ParseDirectiveSize(std::string_view text) {
       {"", 1},          {"b", 1},         {"k", 1000},          {"kb", 1u << 10},
       {"m", 1'000'000}, {"mb", 1u << 20}, {"g", 1'000'000'000}, {"gb", 1u << 30}};
   if (text.empty()) return 0;
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc()) return std::nullopt;
+  const std::optional<std::uint64_t> number = TakeLeadingNumber<std::uint64_t>(text);
+  if (!number) return std::nullopt;
   for (const auto& [unit, factor] : kUnits) {
-    if (protocol::Is({end, text.end()}, unit) && number <= UINT64_MAX / factor)
-      return number * factor;
+    if (protocol::Is(text, unit) && *number <= UINT64_MAX / factor) return *number * factor;
   }
   return std::nullopt;
 }
