@@ -2,7 +2,6 @@
 #include <getopt.h>
 
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <cstdio>
 #include <optional>
@@ -10,6 +9,7 @@
 #include <string_view>
 
 #include "base/commit.h"
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "importer/files.h"
 #include "importer/import.h"
@@ -44,10 +44,7 @@ Error UsageError(const std::string& problem) {
 }
 
 Result<std::uint32_t> ParseTtl(std::string_view text) {
-  std::uint32_t seconds = 0;
-  const char* const end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, seconds);
-  if (parsed.ec == std::errc() && parsed.ptr == end) return seconds;
+  if (const auto seconds = ParseNumber<std::uint32_t>(text)) return *seconds;
   return UsageError("--ttl needs a whole number of seconds below 2^32");
 }
 

@@ -1,12 +1,12 @@
 #include "tools/cli/option_value.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/strings.h"
 
 namespace beachdb::tools {
@@ -14,14 +14,9 @@ namespace {
 
 // Parses a decimal or 0x-prefixed number. Returns nullopt if it is invalid or too large. A leading
 // zero does not mean octal, so 010 is ten.
-std::optional<std::uint64_t> ParseNumber(std::string_view text) {
+std::optional<std::uint64_t> ParseDecimalOrHex(std::string_view text) {
   const bool is_hex = text.starts_with("0x") || text.starts_with("0X");
-  if (is_hex) text.remove_prefix(2);
-  std::uint64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto [parsed, error] = std::from_chars(text.data(), end, number, is_hex ? 16 : 10);
-  if (error != std::errc() || parsed != end) return std::nullopt;
-  return number;
+  return is_hex ? ParseNumber<std::uint64_t, 16>(text.substr(2)) : ParseNumber<std::uint64_t>(text);
 }
 
 [[noreturn]] void Refuse(const std::string& name, const std::string& expected,
@@ -55,7 +50,7 @@ std::size_t Distance(std::string_view a, std::string_view b) {
 CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t least,
                        const std::string& about, std::function<void(std::uint64_t)> take) {
   const auto read = [name, least, take = std::move(take)](const CLI::results_t& given) {
-    const auto number = ParseNumber(given.back());
+    const auto number = ParseDecimalOrHex(given.back());
     if (!number || *number < least) {
       Refuse(name, least == 0 ? "a whole number" : fmt::format("a whole number from {} up", least),
              given.back());
@@ -76,11 +71,11 @@ CLI::Option* AddSeconds(CLI::App& app, const std::string& name, const std::strin
   const auto read = [name, take = std::move(take)](const CLI::results_t& given) {
     constexpr std::uint64_t kSeconds[] = {1, 60, 3600, 86400};
     const std::string_view text = given.back();
-    auto number = ParseNumber(text);
+    auto number = ParseDecimalOrHex(text);
     const std::size_t unit =
         text.empty() ? std::string_view::npos : std::string_view("smhd").find(text.back());
     if (!number && unit != std::string_view::npos) {
-      const auto count = ParseNumber(text.substr(0, text.size() - 1));
+      const auto count = ParseDecimalOrHex(text.substr(0, text.size() - 1));
       if (count && *count <= UINT64_MAX / kSeconds[unit]) number = *count * kSeconds[unit];
     }
     if (!number) Refuse(name, "a whole number", given.back());

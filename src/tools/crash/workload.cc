@@ -1,6 +1,5 @@
 #include "tools/crash/workload.h"
 
-#include <charconv>
 #include <set>
 #include <stdexcept>
 #include <utility>
@@ -9,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "base/parse_number.h"
 
 namespace beachdb::tools::crash {
 namespace {
@@ -104,10 +104,7 @@ std::vector<Op> MakeOps(const WorkloadShape& shape, std::uint64_t first_id, Rand
 std::optional<std::uint32_t> ThreadOf(std::string_view key) {
   const std::size_t slash = key.find('/');
   if (slash == std::string_view::npos || !key.starts_with('t')) return std::nullopt;
-  std::uint32_t thread = 0;
-  const auto [end, error] = std::from_chars(key.data() + 1, key.data() + slash, thread);
-  if (error != std::errc() || end != key.data() + slash) return std::nullopt;
-  return thread;
+  return ParseNumber<std::uint32_t>(key.substr(1, slash - 1));
 }
 
 json BytesToJson(std::string_view bytes) { return Base64Encode(bytes); }
