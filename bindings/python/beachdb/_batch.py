@@ -1,16 +1,13 @@
 """Defines atomic and conditional writes."""
 
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from . import _native
 from ._arguments import BytesLike, Duration, Time, expiry_ms
 from ._blocks import Blocks
 from ._errors import InvalidArgumentError
-from ._ranges import keyspace_prefix, range_deletion
+from ._ranges import KeyspaceLike, keyspace_prefix, range_deletion
 from ._reader import Snapshot
-
-if TYPE_CHECKING:
-    from ._keyspace import Keyspace
 
 
 class Batch:
@@ -36,7 +33,7 @@ class Batch:
         self._is_owner = owner_blocks is None
         self._blocks = owner_blocks or Blocks()
 
-    def keyspace(self, keyspace: "str | Keyspace") -> "Batch":
+    def keyspace(self, keyspace: str | KeyspaceLike) -> "Batch":
         """Returns the same batch, but with the keys of `keyspace`. A name works as in Keyspace.keyspace.
 
         A `with` block on the result has no effect, and is allowed only inside a block on the batch itself.

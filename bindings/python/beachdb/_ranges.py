@@ -1,20 +1,26 @@
 """Turns the names of keyspaces and the arguments of a range into the keys that the engine stores."""
 
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from . import _native
 from ._arguments import BytesLike, to_bytes
 from ._errors import InvalidArgumentError
-
-if TYPE_CHECKING:
-    from ._keyspace import Keyspace
 
 _FIRST_KEY = b"\0"
 _LAST_KEY = b"\xff" * _native.max_key_size
 _NAME_SHOWN = 60  # the number of characters of a keyspace's name that an error message shows
 
 
-def keyspace_prefix(connection: _native.Connection, outer: bytes, keyspace: "str | Keyspace") -> bytes:
+class KeyspaceLike(Protocol):
+    """A Keyspace or a Database. The modules that Keyspace imports use this type, because they cannot import it."""
+
+    _prefix: bytes
+
+    @property
+    def prefix(self) -> bytes: ...
+
+
+def keyspace_prefix(connection: _native.Connection, outer: bytes, keyspace: str | KeyspaceLike) -> bytes:
     """Returns the prefix of `keyspace`. A name selects a keyspace inside the one with the prefix `outer`."""
     if isinstance(keyspace, str):
         try:

@@ -1,17 +1,14 @@
 """Defines the methods that read a database, a keyspace, a snapshot or a transaction."""
 
 from collections.abc import ItemsView, Iterable, KeysView, Mapping, ValuesView
-from typing import TYPE_CHECKING, Self, TypeVar, cast, overload
+from typing import Self, TypeVar, cast, overload
 
 from . import _native
 from ._arguments import UNSIGNED_MAX, BytesLike, unsigned
 from ._blocks import Blocks
 from ._native import Scan
-from ._ranges import keyspace_prefix
+from ._ranges import KeyspaceLike, keyspace_prefix
 from ._reports import Report
-
-if TYPE_CHECKING:
-    from ._keyspace import Keyspace
 
 _Default = TypeVar("_Default")
 
@@ -164,7 +161,7 @@ class Snapshot(Reader):
         self._is_owner = owner_blocks is None
         self._blocks = owner_blocks or Blocks()
 
-    def keyspace(self, keyspace: "str | Keyspace") -> "Snapshot":
+    def keyspace(self, keyspace: str | KeyspaceLike) -> "Snapshot":
         """Returns the same snapshot, but with the keys of `keyspace`. A name works as in Keyspace.keyspace.
 
         A `with` block on the result does not close the snapshot.

@@ -1,18 +1,15 @@
 """Defines optimistic transactions."""
 
 from collections.abc import MutableMapping
-from typing import TYPE_CHECKING, NoReturn, Self
+from typing import NoReturn, Self
 
 from . import _native
 from ._arguments import BytesLike, Duration, Time, expiry_ms, signed, to_bytes
 from ._blocks import Blocks
 from ._errors import InvalidArgumentError
-from ._ranges import keyspace_prefix, range_deletion
+from ._ranges import KeyspaceLike, keyspace_prefix, range_deletion
 from ._reader import Reader
 from ._retries import Retries
-
-if TYPE_CHECKING:
-    from ._keyspace import Keyspace
 
 
 class Transaction(Reader, MutableMapping[bytes, bytes]):
@@ -46,7 +43,7 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
         self._is_owner = owner_blocks is None
         self._blocks = owner_blocks or Blocks()
 
-    def keyspace(self, keyspace: "str | Keyspace") -> "Transaction":
+    def keyspace(self, keyspace: str | KeyspaceLike) -> "Transaction":
         """Returns the same transaction, but with the keys of `keyspace`. A name works as in Keyspace.keyspace.
 
         A `with` block on the result has no effect, and is allowed only inside a block on the transaction itself.
