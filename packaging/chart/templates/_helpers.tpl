@@ -1,5 +1,6 @@
-{{/* `helm upgrade --reuse-values` omits the defaults of values that the installed chart lacks, so all
-templates must work without the values that were added after 0.4.0. */}}
+{{/* `helm upgrade --reuse-values` omits the defaults of values that the installed chart lacks. A release
+of 0.5.0 that was itself upgraded in that way has only the values of 0.4.0, so all templates must work
+without the values that were added since. */}}
 
 {{/* The name leaves room for the suffixes that Kubernetes gives to the labels of a StatefulSet. */}}
 {{- define "beachdb.name" -}}
