@@ -114,15 +114,12 @@ if(NOT BEACHDB_LIBRARY_ALONE AND NOT BEACHDB_SANITIZE STREQUAL "thread")
   beachdb_peer(leveldb leveldb/db.h)
 endif()
 
-# The other engines, which bench/ and importer/ use, and the timing library are optional.
+# The other engines, which bench/ and importer/ use, are optional.
 if(BEACHDB_PROGRAMS OR BEACHDB_BENCH)
   beachdb_peer(rocksdb rocksdb/db.h)
   beachdb_peer(lmdb lmdb.h)
 endif()
 if(BEACHDB_BENCH)
-  beachdb_peer(wiredtiger wiredtiger.h)
-  beachdb_package(benchmark OPTIONAL LIBRARY benchmark HEADER benchmark/benchmark.h
-                  DEBIAN libbenchmark-dev)
   # Only the header is needed, for the macros that start and stop callgrind's counting.
   beachdb_package(valgrind OPTIONAL HEADER valgrind/callgrind.h DEBIAN valgrind)
 endif()

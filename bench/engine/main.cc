@@ -9,7 +9,6 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "bench/engine/bulk_load.h"
 #include "bench/engine/mixes.h"
 #include "bench/engine/run_info.h"
 #include "bench/engine/runner.h"
@@ -46,7 +45,6 @@ constexpr const char* kExamples = R"(Examples:
   bench growth small/results.jsonl large/results.jsonl
                                                  what size does to each operation
   bench mixes --keys 3000000                     what the engine counts while it works
-  bench load --keys 10000000                     a bulk load beside the device's own speed
 
 Sizes take suffixes: --cache 1gb. Exit codes: 0 done, 1 a workload failed or an answer was wrong,
 2 usage. A missed target or goal is reported, but does not change the exit code.)";
@@ -55,11 +53,6 @@ constexpr const char* kAboutSustain =
     R"(Writes at full speed for minutes, on one engine after the other, and looks at every second:
 throughput, the slowest write, memory; write amplification at the end. Prints a verdict on the first
 engine. Takes the options of bench, too, but for --workloads and --rounds.)";
-
-constexpr const char* kAboutLoad =
-    R"(Loads sorted records with BeachDB's BulkLoad, and writes as many bytes plainly (O_DIRECT, 1 MiB
-at a time, fsync), in turn. Prints both rates and the median of their ratio. Takes --keys,
---value-bytes, --key-shape, --cache, --compression, --rounds, --seed and --dir.)";
 
 constexpr const char* kAboutMixes =
     R"(Three mixes on BeachDB alone (write-heavy, read-heavy, miss-heavy), with filters and without,
@@ -86,7 +79,6 @@ struct Flags {
   bool quick = false;
   bool list = false;
   bool sustain = false;
-  bool load = false;
   bool mixes = false;
   bool mixed = false;
   bool queue = false;
@@ -216,12 +208,6 @@ void DeclareSustain(CLI::App& app, Flags& flags) {
   sustain->callback([&flags] { flags.sustain = true; });
 }
 
-void DeclareLoad(CLI::App& app, Flags& flags) {
-  CLI::App* load = app.add_subcommand("load", kAboutLoad);
-  load->fallthrough();
-  load->callback([&flags] { flags.load = true; });
-}
-
 void DeclareMixes(CLI::App& app, Flags& flags) {
   CLI::App* mixes = app.add_subcommand("mixes", kAboutMixes);
   mixes->fallthrough();
@@ -309,13 +295,6 @@ int Fail(const Error& error, int exit_code) {
   return exit_code;
 }
 
-int Load(const Plan& plan) {
-  const auto rounds = MeasureLoads(plan.settings, plan.rounds, plan.directory);
-  if (!rounds.ok()) return Fail(rounds.error(), 1);
-  fmt::print("{}", LoadReport(plan.settings, *rounds));
-  return 0;
-}
-
 int Mixes(const Plan& plan) {
   const auto outcomes = RunMixes(plan.settings, plan.directory);
   if (!outcomes.ok()) return Fail(outcomes.error(), 1);
@@ -390,7 +369,6 @@ int Main(int argc, char** argv) {
   DeclareWork(app, flags, plan);
   DeclareOutput(app, flags, plan);
   DeclareSustain(app, flags);
-  DeclareLoad(app, flags);
   DeclareMixes(app, flags);
   DeclareGrowth(app, flags);
   try {
@@ -400,7 +378,6 @@ int Main(int argc, char** argv) {
     return app.exit(e) == 0 ? 0 : 2;
   }
   if (flags.list) return List(plan);
-  if (flags.load) return Load(plan);
   if (flags.mixes) return Mixes(plan);
   if (!flags.growth.empty()) return Growth(flags);
   const Result<std::vector<Target>> targets = LoadTargets(flags);

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "bench/micro/fixed_keys.h"
+#include "bench/instructions/fixed_keys.h"
 
 namespace beachdb::instructions {
 

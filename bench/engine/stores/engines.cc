@@ -32,8 +32,7 @@ Status Store::LoadSorted(std::uint64_t count, const SortedRecords& record) {
 
 std::vector<Engine> AllEngines() {
   std::vector<Engine> engines;
-  for (const auto& engine :
-       {BeachDbEngine(), RocksDbEngine(), LevelDbEngine(), LmdbEngine(), WiredTigerEngine()}) {
+  for (const auto& engine : {BeachDbEngine(), RocksDbEngine(), LevelDbEngine(), LmdbEngine()}) {
     if (engine) engines.push_back(*engine);
   }
   return engines;

@@ -158,7 +158,6 @@ std::optional<Engine> RocksDbBlobEngine();         // stores large values in blo
 std::optional<Engine> RocksDbPartitionedEngine();  // caches indexes and filters in partitions
 std::optional<Engine> LevelDbEngine();
 std::optional<Engine> LmdbEngine();
-std::optional<Engine> WiredTigerEngine();
 
 // Returns all engines of this build, in report order.
 std::vector<Engine> AllEngines();

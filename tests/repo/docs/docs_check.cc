@@ -77,7 +77,7 @@ class Checker {
     static const std::regex kPreset(R"re("name": "([a-z-]+)")re");
     targets_ = Matches(Text(root_ / "Makefile"), kTarget);
     presets_ = Matches(Text(root_ / "CMakePresets.json"), kPreset);
-    if (fs::exists(root_ / "bench")) programs_ = {"bench", "bench_load", "bench_micro"};
+    if (fs::exists(root_ / "bench")) programs_ = {"bench", "bench_load"};
     if (fs::exists(root_ / "src/server")) programs_.insert("beachd");
     if (fs::exists(root_ / "importer")) programs_.insert("beach_import");
     constexpr std::string_view kMain = "_main.cc";

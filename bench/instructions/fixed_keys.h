@@ -1,6 +1,6 @@
-// Generates the 16-byte keys for the benchmarks in micro/ and instructions/. The keys sort in the
-// order of their indexes. The recorded instruction counts depend on these keys, so they must not
-// change even if the keys of the workloads (records.h) do.
+// Generates the 16-byte keys of the hot paths. The keys sort in the order of their indexes. The
+// recorded instruction counts depend on these keys, so they must not change even if the keys of the
+// workloads (records.h) do.
 #pragma once
 
 #include <array>
