@@ -11,7 +11,7 @@
 //   sorted set   Length, (String, Score)*
 //   stream       the fields of version 2 in stream_reader.h, of version 3 if has_active_times(), or
 //                of version 5 if has_producers()
-//   JSON, Bloom  the fields in module_value.h
+//   JSON, Bloom  the fields at OpenModuleValue in value_reader.cc
 //
 // These functions only append to a buffer. Call FlushIfFull after each element to bound its size.
 //
