@@ -11,7 +11,7 @@
 // Invariants:
 //   1. A memtable is flushed only when every write in it is visible to readers. A failed write
 //      never becomes visible, so a flush never makes such a write durable.
-//   2. A table is an input of at most one running compaction (busy_tables.h).
+//   2. A table is an input of at most one running compaction (BusyTables).
 //   3. A job uses the list of live snapshots to decide which old versions it may drop. It reads
 //      that list after its inputs are fixed, and before it processes its first entry.
 //   4. While a compaction runs, no other job adds a table to its key range in its output level.
