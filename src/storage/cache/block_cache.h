@@ -3,7 +3,7 @@
 // An open table normally owns an array of slots, with one atomic pointer per block. A cache hit is
 // therefore one atomic load, with no hash lookup, list update or lock. A table whose index is
 // partitioned has slots only for the parts of its index and filter. Its data blocks are found
-// through a hash table (hashed_slots.h), which also needs no lock.
+// through a hash table (HashedSlots), which also needs no lock.
 //
 // Eviction uses the CLOCK algorithm (Corbato 1968). A hit sets the block's "used" bit, and eviction
 // looks for blocks whose bit is clear. A block that a scan loads first enters a small "probation"
@@ -26,6 +26,7 @@
 // may outlive the cache.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -38,10 +39,79 @@
 #include "base/mutex.h"
 #include "cache/cached_block.h"
 #include "cache/clock_ring.h"
-#include "cache/first_misses.h"
-#include "cache/hashed_slots.h"
 
 namespace beachdb {
+
+// Remembers which blocks have missed the block cache once, in one bit for each hash of a block.
+// Blocks that share a bit only make each other's first miss look like a second one.
+//
+// This class is thread-safe. Concurrent updates may be lost, which at worst costs another miss.
+class FirstMisses {
+ public:
+  // Returns false for the first miss of the block `id`. Returns true for the second miss, and then
+  // forgets the block.
+  bool IsSecond(std::uint64_t id) {
+    constexpr std::uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+    const std::uint64_t bit = id * kGoldenRatio >> (64 - kHashBits);
+    std::atomic<std::uint64_t>& word = words_[bit / 64];
+    const std::uint64_t mask = std::uint64_t{1} << bit % 64;
+    const std::uint64_t before = word.load(std::memory_order_relaxed);
+    word.store(before ^ mask, std::memory_order_relaxed);
+    return (before & mask) != 0;
+  }
+
+ private:
+  static constexpr int kHashBits = 18;  // The bits take 32 KiB.
+
+  std::array<std::atomic<std::uint64_t>, (std::size_t{1} << kHashBits) / 64> words_{};
+};
+
+// A fixed-size hash table of pointers to cached blocks. It serves the tables that do not keep their
+// own array with one pointer per block, because such arrays grow with the database. The size of
+// this hash table depends only on the memory budget, so the cache replaces it when that changes.
+//
+// A key maps to one bucket of four entries, which fills one CPU cache line. If all four entries are
+// in use, an insertion evicts one of their blocks.
+//
+// Thread safety: Find takes no lock. Only the holder of the block cache's mutex modifies an entry.
+// It changes an entry's key only while the entry's slot is nullptr.
+class HashedSlots {
+ public:
+  struct Entry {
+    std::atomic<std::uint64_t> key{0};
+    std::atomic<CachedBlock*> slot{nullptr};
+  };
+  struct alignas(64) Bucket {
+    std::array<Entry, 4> entries;
+  };
+
+  // REQUIRES: `buckets` is between 1 and 2^32.
+  explicit HashedSlots(std::size_t buckets) : buckets_(buckets) {}
+
+  // Returns the block that is stored under `key`, or nullptr.
+  // REQUIRES: the caller holds an EpochGuard or the block cache's mutex.
+  CachedBlock* Find(std::uint64_t key) const {
+    for (const Entry& entry : buckets_[IndexOf(key)].entries) {
+      CachedBlock* const block = entry.slot.load(std::memory_order_acquire);
+      if (block == nullptr || entry.key.load(std::memory_order_acquire) != key) continue;
+      // The entry may have been reused between the two loads, so that the key belongs to a later
+      // block. An evicted block never returns to the cache, so an unchanged slot rules that out.
+      if (entry.slot.load(std::memory_order_acquire) == block) return block;
+    }
+    return nullptr;
+  }
+
+  Bucket& BucketOf(std::uint64_t key) { return buckets_[IndexOf(key)]; }
+  std::span<Bucket> buckets() { return buckets_; }
+
+ private:
+  // Uses Fibonacci hashing, which spreads the consecutive keys of one table evenly.
+  std::size_t IndexOf(std::uint64_t key) const {
+    return ((key * 0x9e3779b97f4a7c15) >> 32) * buckets_.size() >> 32;
+  }
+
+  std::vector<Bucket> buckets_;
+};
 
 class BlockCache {
  public:
