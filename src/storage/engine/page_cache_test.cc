@@ -1,4 +1,4 @@
-// Tests which tables are loaded into the kernel's page cache, and when (see tree/table_fetcher.h).
+// Tests which tables are loaded into the kernel's page cache, and when (see tree/table_cache.h).
 // The files are real, but time and threads are simulated.
 #include <fcntl.h>
 #include <unistd.h>
