@@ -36,14 +36,24 @@
 #include "engine/pinned_tables.h"
 #include "engine/read_only_environment.h"
 #include "engine/retry_queue.h"
-#include "engine/snapshot_source.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
+#include "tree/read_state.h"
 #include "tree/table_cache.h"
 #include "wal/log_files.h"
 #include "write/write_path.h"
 
 namespace beachdb {
+
+class Engine;
+
+// Tells a Snapshot where to read. All snapshots of a writable engine share one source without a
+// state, because its compactions keep the versions that they see. Each snapshot of a read-only
+// engine owns a source that keeps a whole ReadState (see invariant 4 in follower.h).
+struct SnapshotSource {
+  Engine* engine = nullptr;
+  ReadState* state = nullptr;  // if not nullptr, kept alive by ReadState::ShareTreeRef
+};
 
 class Engine {
  public:
