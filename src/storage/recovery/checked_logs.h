@@ -1,5 +1,5 @@
 // Reads the WAL files, and compares them with the MANIFEST's record of them
-// (manifest/required_logs.h). The files alone cannot show that the end of the WAL is missing.
+// (RequiredLogs). The files alone cannot show that the end of the WAL is missing.
 #pragma once
 
 #include <cstdint>

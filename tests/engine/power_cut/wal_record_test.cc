@@ -1,5 +1,5 @@
 // Tests that no power cut makes recovery refuse a database because of what the MANIFEST records
-// about the WAL (src/storage/manifest/required_logs.h).
+// about the WAL (RequiredLogs in src/storage/manifest/version_edit.h).
 #include <string>
 
 #include <gtest/gtest.h>
