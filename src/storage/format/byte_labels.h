@@ -1,5 +1,5 @@
 // Produces an annotated hex dump, which shows every byte once, in order, next to its meaning (see
-// DumpLine::Hex). wal/log_labels.h and sstable/table_labels.h use it to annotate their formats.
+// DumpLine::Hex). wal/log_dump.cc and sstable/table_labels.h use it to annotate their formats.
 //
 //   ByteLabels bytes(out, 4096, record);
 //   bytes.TakeFixed32("checksum", ByteLabels::Base::kHex);
