@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstring>
 #include <ctime>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -15,13 +16,13 @@
 #include "base/try.h"
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
+#include "rdb_keys/index_definition.h"
 #include "text/numbers.h"
 #include "tools/beach/database.h"
 #include "tools/beach/load_target.h"
 #include "tools/cli/consent.h"
 #include "tools/cli/descriptor.h"
 #include "tools/cli/progress.h"
-#include "tools/import/chunk_sequence.h"
 #include "tools/import/load_input.h"
 #include "tools/import/load_position.h"
 #include "tools/import/repeated_keys.h"
@@ -65,6 +66,55 @@ class AckLog {
 
   int fd_ = -1;
   std::string path_;
+};
+
+// Checks the chunks of collections in the input. Each chunk must be well formed, and the chunks of
+// a collection must be complete and consecutive.
+class ChunkSequence {
+ public:
+  // Checks the next operations of the input, and returns kInvalidArgument if they are invalid.
+  Status Check(const WriteBatch& batch) {
+    BatchReader reader(batch.bytes());
+    for (BatchOp op; reader.Next(op);) {
+      if (op.kind != Kind::kPutMarked) {
+        RETURN_IF_ERROR(CheckEnd());
+        if (op.kind == Kind::kPut && op.key.starts_with(rdb_keys::kIndexRecordPrefix))
+          RETURN_IF_ERROR(rdb_keys::IndexDefinition::Decode(op.value));
+        continue;
+      }
+      ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(ValueBehindExpiry(op.value)));
+      if (!open_ && chunk.part != 0) {
+        return Error(Code::kInvalidArgument,
+                     fmt::format("expected part 0 of the {} '{}', found part {}",
+                                 types::NameOf(chunk.type), EscapeBytes(op.key), chunk.part));
+      }
+      if (open_ &&
+          (op.key != open_->key || chunk.type != open_->type || chunk.part != open_->next_part))
+        return CheckEnd();
+      open_.reset();
+      if (chunk.more) open_ = Open{std::string(op.key), chunk.type, chunk.part + 1};
+    }
+    return OkStatus();
+  }
+
+  // Returns true if the last chunk of a collection has yet to come.
+  bool is_within_collection() const { return open_.has_value(); }
+  // Returns kInvalidArgument if the input must not end here.
+  Status CheckEnd() const {
+    if (!open_) return OkStatus();
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format("the {} '{}' is incomplete: its part {} is missing", types::NameOf(open_->type),
+                    EscapeBytes(open_->key), open_->next_part));
+  }
+
+ private:
+  struct Open {
+    std::string key;
+    types::Type type = types::Type::kHash;
+    std::uint64_t next_part = 0;
+  };
+  std::optional<Open> open_;
 };
 
 class Loader {
