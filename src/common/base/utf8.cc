@@ -1,5 +1,7 @@
 #include "base/utf8.h"
 
+#include <cstring>
+
 namespace beachdb {
 namespace {
 
@@ -44,6 +46,11 @@ std::size_t Utf8Length(std::string_view bytes) {
 }
 
 bool IsUtf8(std::string_view bytes) {
+  // Most text is ASCII, which is skipped eight bytes at a time.
+  for (std::uint64_t word = 0; bytes.size() >= sizeof word; bytes.remove_prefix(sizeof word)) {
+    std::memcpy(&word, bytes.data(), sizeof word);
+    if ((word & 0x8080808080808080) != 0) break;
+  }
   while (!bytes.empty()) {
     const std::size_t length = Utf8Length(bytes);
     if (length == 0) return false;
