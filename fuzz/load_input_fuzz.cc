@@ -49,6 +49,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   source.hex = source.format == LoadFormat::kTsv && (data[0] & 4) != 0;
   source.no_header = source.format == LoadFormat::kCsv && (data[0] & 4) != 0;
   if (source.format == LoadFormat::kJsonl && (data[0] & 4) != 0) source.key = "key";
+  if (source.format != LoadFormat::kBatches && (data[0] & 8) != 0) source.encoding = "windows-1252";
   auto input = LoadInput::Open(source);
   CHECK(input.ok());
   const std::string first = ReadAll(*input);

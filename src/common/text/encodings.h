@@ -1,4 +1,4 @@
-// Decodes hex and Windows-1252, and formats arbitrary bytes for display.
+// Decodes hex, and formats arbitrary bytes for display.
 #pragma once
 
 #include <optional>
@@ -12,10 +12,6 @@ namespace beachdb {
 // Decodes hex digits with an optional "0x" prefix. Returns nullopt if the number of digits is odd
 // or a character is not a hex digit.
 std::optional<std::string> HexDecode(std::string_view text);
-
-// Converts Windows-1252 text to UTF-8. Windows-1252 leaves five byte values unassigned, and each of
-// those is converted to the Unicode code point with the same number.
-std::string FromWindows1252(std::string_view bytes);
 
 // Returns `lines` in a form that is safe to print to a terminal. Control characters and invalid
 // UTF-8 are written as \xNN. Newlines, tabs and printable text are kept.

@@ -137,8 +137,8 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       "  beach --db shells load dump.rdb\n"
       "  seq 1000 | sed 's/$/\\tx/' | beach --db shells load - --format tsv\n"
       "  beach --db shells scan --format jsonl | beach --db copy load - --format jsonl\n\n"
-      "Text may be UTF-8, or UTF-16 with a byte order mark. It may have the line endings of any\n"
-      "system, and may be compressed with gzip, zstd or lz4.\n\n"
+      "Text is UTF-8, unless a byte order mark or --encoding names another encoding. It may have\n"
+      "the line endings of any system, and may be compressed with gzip, zstd or lz4.\n\n"
       "A file is checked completely first, so nothing is stored if any line is invalid. With a\n"
       "pipe, the records before an invalid line are committed, and the error gives their "
       "number.\n\n"
@@ -164,6 +164,11 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       "the binary format of export; rdb: a snapshot of Redis; default: from the extension or "
       "the contents of FILE",
       [take, formats](std::size_t i) { take(formats[i].second); });
+  command
+      ->add_option("--encoding", source.encoding,
+                   "the encoding of text without a byte order mark, such as windows-1252 or "
+                   "UTF-16LE, as iconv names it; default: UTF-8")
+      ->option_text("NAME");
   AddColumns(*command, source);
   command->add_flag("--skip-unsupported", source.skip_unsupported,
                     "list and omit the data of an RDB file that BeachDB cannot store");
@@ -188,7 +193,7 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       input.into_server = line.common.remote != nullptr;
       input.into_other_database = line.common.client.database != 0;
       if (guess && !input.hex) {
-        ASSIGN_OR_RETURN(input.format, GuessFormat(input.path, input.skip_lines));
+        ASSIGN_OR_RETURN(input.format, GuessFormat(input));
       }
       return Load(line.common, line.load, c);
     };

@@ -1,24 +1,29 @@
 // Reads an InputFile and decompresses it if necessary. gzip, zstd and lz4 are detected by their
-// magic bytes, and other files are read unchanged.
+// magic bytes, and other files are read unchanged. Concatenated streams are read as one, as the
+// command-line tools of these formats do.
 //
-// This class is not thread-safe. It returns the errors of InputFile, and kInvalidArgument if the
-// compressed data is corrupt or truncated. A file of a known but unsupported type also gives
-// kInvalidArgument, with a message that says how to convert the file.
+// This class is not thread-safe. It holds the decompression window in memory, which is at most
+// 128 MiB (for zstd). It returns the errors of InputFile, and kInvalidArgument if the compressed
+// data is corrupt or truncated, or needs a larger window. A file of a known but unsupported type
+// also gives kInvalidArgument, with a message that says how to convert the file.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "beachdb/result.h"
-#include "tools/import/decompressor.h"
 #include "tools/import/input_file.h"
 
 namespace beachdb::tools {
+
+// Calls a decompression library once. It removes the consumed bytes from the front of `in` and the
+// written bytes from the front of `out`, and returns whether a compressed stream ends there.
+using Decompressor = std::function<Result<bool>(std::string_view& in, std::span<char>& out)>;
 
 class ExpandedFile {
  public:
@@ -44,12 +49,17 @@ class ExpandedFile {
   Status Recognise();
   // Appends more of the file to input_. Returns false at the end of the file.
   Result<bool> ReadMore();
+  Result<std::size_t> Decompress(std::span<char> out);
 
   InputFile file_;
   bool recognised_ = false;
-  std::optional<Decompressor> decompressor_;
+  Decompressor decompressor_;  // empty if the file is not compressed
+  bool is_within_stream_ = false;
   std::string input_;      // bytes read from the file
   std::size_t taken_ = 0;  // the number of bytes of input_ already consumed
 };
+
+// Returns whether ExpandedFile may decompress or refuse a file that starts with `beginning`.
+bool HasMagicBytes(std::string_view beginning);
 
 }  // namespace beachdb::tools

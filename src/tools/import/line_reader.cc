@@ -11,11 +11,13 @@ namespace beachdb::tools {
 namespace {
 
 constexpr std::size_t kChunkBytes = 256u << 10;
+constexpr std::size_t kNewlineSearchBytes = 64u << 10;
 
 }  // namespace
 
-Result<LineReader> LineReader::Open(const std::string& path, const LineLimits& limits) {
-  ASSIGN_OR_RETURN(TextInput input, TextInput::Open(path));
+Result<LineReader> LineReader::Open(const std::string& path, const LineLimits& limits,
+                                    const std::string& encoding) {
+  ASSIGN_OR_RETURN(TextInput input, TextInput::Open(path, encoding));
   return LineReader(std::move(input), limits);
 }
 
@@ -24,7 +26,7 @@ Status LineReader::Rewind() {
   line_number_ = 0;
   buffer_.clear();
   begin_ = 0;
-  at_end_ = false;
+  at_end_ = has_lone_returns_ = false;
   return OkStatus();
 }
 
@@ -41,32 +43,46 @@ Status LineReader::CheckLength(std::string_view line) const {
   return sound.error().WithContext(fmt::format("{}:{}: ", name(), line_number_ + 1));
 }
 
+Result<std::optional<LineReader::Line>> LineReader::TakeLine(std::size_t end) {
+  const Line line{{buffer_.data() + begin_, end - begin_}, end < buffer_.size()};
+  begin_ = line.ended ? end + 1 : end;
+  if (++line_number_ == 1 && !input_.has_encoding() && LooksLikeUtf16(line.text)) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("{} is UTF-16 without a byte order mark: save it as UTF-8, or load it "
+                             "with --encoding UTF-16{}",
+                             name(), line.text.starts_with('\0') ? "BE" : "LE"));
+  }
+  return std::optional(line);
+}
+
+Status LineReader::ReadMore() {
+  const std::size_t had = buffer_.size();
+  buffer_.resize(had + kChunkBytes);
+  const auto got = input_.Read({buffer_.data() + had, kChunkBytes});
+  buffer_.resize(had + (got.ok() ? *got : 0));
+  RETURN_IF_ERROR(got);
+  at_end_ = *got == 0;
+  return OkStatus();
+}
+
 Result<std::optional<LineReader::Line>> LineReader::Next() {
   std::size_t searched = begin_;
   for (;;) {
-    const std::size_t newline = buffer_.find('\n', searched);
-    if (newline != std::string::npos) {
-      ++line_number_;
-      const std::string_view text(buffer_.data() + begin_, newline - begin_);
-      begin_ = newline + 1;
-      return std::optional<Line>(Line{text, true});
+    const std::size_t newline =
+        has_lone_returns_ ? buffer_.find_first_of("\r\n", searched) : buffer_.find('\n', searched);
+    if (newline != std::string::npos) return TakeLine(newline);
+    if (line_number_ == 0 && (at_end_ || buffer_.size() >= kNewlineSearchBytes)) {
+      const std::size_t first = std::string_view(buffer_).substr(0, kNewlineSearchBytes).find('\r');
+      has_lone_returns_ = first != std::string_view::npos;
+      if (has_lone_returns_) return TakeLine(first);
     }
-    if (at_end_) {
-      if (begin_ == buffer_.size()) return std::optional<Line>();
-      ++line_number_;
-      const std::string_view text = std::string_view(buffer_).substr(begin_);
-      begin_ = buffer_.size();
-      return std::optional<Line>(Line{text, false});
-    }
+    if (at_end_ && begin_ == buffer_.size()) return std::optional<Line>();
+    if (at_end_) return TakeLine(buffer_.size());
     buffer_.erase(0, begin_);
     begin_ = 0;
     searched = buffer_.size();
     RETURN_IF_ERROR(CheckLength(buffer_));
-    buffer_.resize(searched + kChunkBytes);
-    const auto got = input_.Read({buffer_.data() + searched, kChunkBytes});
-    buffer_.resize(searched + (got.ok() ? *got : 0));
-    RETURN_IF_ERROR(got);
-    at_end_ = *got == 0;
+    RETURN_IF_ERROR(ReadMore());
   }
 }
 

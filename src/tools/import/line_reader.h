@@ -1,8 +1,9 @@
 // Reads the lines of a file or of standard input, decoded by TextInput. It holds only the current
-// line and one buffer in memory.
+// line and one buffer in memory. A line ends with '\n', and the caller must strip the '\r' of a
+// Windows line ending. If the start of the input has no '\n', then '\r' ends a line too.
 //
 // This class is not thread-safe. It returns the errors of TextInput, and kInvalidArgument if a line
-// violates the LineLimits.
+// violates the LineLimits or the input is UTF-16 without a byte order mark.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +26,9 @@ struct LineLimits {
 
 class LineReader {
  public:
-  // Opens the file. The path "-" means standard input.
-  static Result<LineReader> Open(const std::string& path, const LineLimits& limits = {});
+  // Opens the file. The path "-" means standard input. `encoding` is passed to TextInput.
+  static Result<LineReader> Open(const std::string& path, const LineLimits& limits = {},
+                                 const std::string& encoding = {});
 
   struct Line {
     std::string_view text;  // the line without its newline; valid until the next call to Next
@@ -52,6 +54,10 @@ class LineReader {
       : input_(std::move(input)), limits_(limits) {}
 
   Status CheckLength(std::string_view line) const;
+  // Returns the bytes of buffer_ from begin_ to `end` as the next line.
+  Result<std::optional<Line>> TakeLine(std::size_t end);
+  // Appends more text to buffer_, or sets at_end_.
+  Status ReadMore();
 
   TextInput input_;
   LineLimits limits_;
@@ -59,6 +65,7 @@ class LineReader {
   std::string buffer_;
   std::size_t begin_ = 0;  // the start of the unread data in buffer_
   bool at_end_ = false;
+  bool has_lone_returns_ = false;  // true if '\r' ends a line too
 };
 
 }  // namespace beachdb::tools

@@ -46,6 +46,19 @@ TEST_F(LineReaderTest, TellsLinesApartAndWhetherTheLastOneEnded) {
   EXPECT_EQ(Lines("a\r\n"), Strings({"a\r|"}));
 }
 
+TEST_F(LineReaderTest, LinesOfOldMacsEndToo) {
+  using Strings = std::vector<std::string>;
+  EXPECT_EQ(Lines("a\r\rb"), (Strings{"a|", "|", "b"}));
+  EXPECT_EQ(Lines(std::string("\xff\xfe"
+                              "k\0\r\0v\0\r\0",
+                              10)),
+            (Strings{"k|", "v|"}));
+  EXPECT_EQ(Lines("a\rb\n"), Strings({"a\rb|"}));
+  std::string large;
+  for (int i = 0; i < 100'000; ++i) large += "conch\r";
+  EXPECT_TRUE(Lines(large) == Strings(100'000, "conch|"));
+}
+
 TEST_F(LineReaderTest, LinesLongerThanTheBufferAreWhole) {
   const std::string first(1'000'000, 'x');
   const std::string second(300'001, 'y');

@@ -20,7 +20,6 @@
 #include "text/record_text.h"
 #include "tools/import/chunk_json.h"
 #include "tools/import/expiry_unit.h"
-#include "tools/import/load_remedy.h"
 
 namespace beachdb::tools {
 namespace {
@@ -29,12 +28,35 @@ constexpr std::string_view kAmbiguousTsvHeader = "key\tvalue";
 constexpr std::string_view kQuotedKey = "the key is in quotes, which TSV stores as a part of it";
 constexpr std::string_view kWindowsPath =
     "a field looks like a path of Windows, but its backslash starts an escape";
+constexpr std::string_view kBinaryRecord =
+    "a record is not UTF-8 text, so it is binary data, or the file needs --encoding";
 constexpr std::string_view kShortRow =
     "the row is shorter than the first line; its last columns were taken as empty";
 
 std::uint64_t DefaultValueBytesMax() {
   static const std::uint64_t kBytes = service::Settings().max_value_size;
   return kBytes;
+}
+
+// A zero byte is valid UTF-8, but in a text file it is a sign of UTF-16 or UTF-32.
+bool IsUtf8Text(std::string_view bytes) {
+  return bytes.find('\0') == std::string_view::npos && IsUtf8(bytes);
+}
+
+Error NotUtf8() {
+  return {Code::kInvalidArgument,
+          "the line is not UTF-8 text: name the file's encoding with --encoding, such as "
+          "windows-1252 or UTF-16LE"};
+}
+
+// Completes the error of a TSV or JSON line that does not parse.
+Error AboutLine(const Error& error, LoadFormat format, std::string_view line) {
+  const std::string message =
+      format == LoadFormat::kTsv
+          ? fmt::format("{}, in the line '{}'; --format selects another format", error.message(),
+                        EscapeBytes(line, 40))
+          : error.message() + "; each line must be one object, whose fields --key and --value name";
+  return {error.code(), IsUtf8Text(line) ? message : message + "; " + NotUtf8().message()};
 }
 
 Status CheckTogether(const LoadSource& source) {
@@ -50,9 +72,10 @@ Status CheckTogether(const LoadSource& source) {
   if (source.separator.size() > 1) return refuse("--separator must be one ASCII character");
   if (source.skip_unsupported && source.format != LoadFormat::kRdb)
     return refuse("--skip-unsupported is for --format rdb");
-  if (source.skip_lines > 0 &&
-      (source.format == LoadFormat::kRdb || source.format == LoadFormat::kBatches))
-    return refuse("--skip-lines is for the text formats");
+  if (source.format == LoadFormat::kRdb || source.format == LoadFormat::kBatches) {
+    if (source.skip_lines > 0) return refuse("--skip-lines is for the text formats");
+    if (!source.encoding.empty()) return refuse("--encoding is for the text formats");
+  }
   const bool has_names = is_csv || source.format == LoadFormat::kJsonl;
   if (!has_names && !(source.key.empty() && source.value.empty())) {
     return refuse("--key and --value are for --format csv and jsonl");
@@ -74,9 +97,8 @@ Status LookForTab(std::string_view beginning) {
 Status LookForBrace(std::string_view beginning) {
   const std::size_t first = beginning.find_first_not_of(" \t\r");
   if (first != std::string_view::npos && beginning[first] == '{') return {};
-  return Error(Code::kInvalidArgument, "expected {\"key\":\"...\",\"value\":\"...\"}, found " +
-                                           EscapeBytes(beginning, 40) +
-                                           RemedyFor(LoadFormat::kJsonl, beginning));
+  return Error(Code::kInvalidArgument,
+               "expected {\"key\":\"...\",\"value\":\"...\"}, found " + EscapeBytes(beginning, 40));
 }
 
 Result<std::string> FromHex(std::string_view text) {
@@ -149,7 +171,8 @@ bool HasUnusedExpiry(std::string_view line, const LoadSource& source) {
 
 }  // namespace
 
-Result<LoadFormat> GuessFormat(const std::string& path, std::uint64_t skip_lines) {
+Result<LoadFormat> GuessFormat(const LoadSource& source) {
+  const std::string& path = source.path;
   const auto unknown = [](std::string_view why) {
     return Error(
         Code::kInvalidArgument,
@@ -165,13 +188,13 @@ Result<LoadFormat> GuessFormat(const std::string& path, std::uint64_t skip_lines
   const auto after_header = static_cast<std::uint8_t>(magic[rdb::kHeaderSize]);
   if (rdb::VersionOfHeader(magic) && rdb::Opcode{after_header} >= rdb::Opcode::kKeyMetadata)
     return LoadFormat::kRdb;
-  ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(path));
+  ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(path, {}, source.encoding));
   for (;;) {
     ASSIGN_OR_RETURN(const auto line, lines.Next());
     if (!line) return LoadFormat::kTsv;
     const std::string_view text = WithoutReturn(line->text);
     const std::size_t first = text.find_first_not_of(" \t");
-    if (first == std::string_view::npos || lines.line_number() <= skip_lines) continue;
+    if (first == std::string_view::npos || lines.line_number() <= source.skip_lines) continue;
     if (text[first] == '{' || text[first] == '[') return LoadFormat::kJsonl;
     if (std::count(text.begin(), text.end(), '\t') != 1) {
       const bool is_table = text.find_first_of(kCsvSeparators) != std::string_view::npos;
@@ -205,7 +228,7 @@ Result<LoadInput> LoadInput::Open(const LoadSource& source) {
   LineLimits limits{.bytes = kRecordLineMax};
   if (source.format == LoadFormat::kTsv) limits.look = LookForTab;
   if (source.format == LoadFormat::kJsonl) limits.look = LookForBrace;
-  ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(source.path, limits));
+  ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(source.path, limits, source.encoding));
   input.lines_.emplace(std::move(lines));
   return input;
 }
@@ -323,17 +346,24 @@ Status LoadInput::FindColumns() {
   // Some spreadsheets write a line such as "sep=;" above the table. Skip it.
   blank_ = !source_.no_header || first.empty() || first.starts_with("sep=");
   if (first.empty() || first.starts_with("sep=")) return OkStatus();
+  // Otherwise all rows up to the first '\n' would be taken for one. A record may quote a '\r'.
+  if (first.find('\r') < (source_.no_header ? first.find('"') : std::string_view::npos)) {
+    return Error(Code::kInvalidArgument,
+                 Where() +
+                     "the file mixes lone carriage returns with other line endings: save it "
+                     "with the line endings of Unix or Windows");
+  }
   const std::string_view separators =
       source_.separator.empty() ? kCsvSeparators : std::string_view(source_.separator);
   const auto find = [&]() -> Result<CsvColumns> {
     if (source_.no_header && source_.key.empty()) return FirstTwoColumns(first, separators);
     if (source_.no_header) return ColumnsByNumber(first, source_.key, source_.value, separators);
-    const std::string header = IsUtf8(first) ? std::string(first) : FromWindows1252(first);
-    if (source_.key.empty()) return ColumnsByName(header, "key", "value", separators);
-    return ColumnsByName(header, source_.key, source_.value, separators);
+    if (source_.key.empty()) return ColumnsByName(first, "key", "value", separators);
+    return ColumnsByName(first, source_.key, source_.value, separators);
   };
   const auto found = find();
   has_export_header_ = first == kCsvHeader;
+  if (!found.ok() && !IsUtf8Text(first)) return NotUtf8().WithContext(Where());
   if (!found.ok()) {
     return Error(found.error().code(), Where() + found.error().message() +
                                            "; --skip-lines N skips a title above the table");
@@ -433,12 +463,8 @@ Result<std::string> LoadInput::CellText(std::string_view cell) {
             ? "a leading apostrophe was removed, because `beach export` adds one before = + - and @"
             : "a leading apostrophe was kept; it is removed only below the header key,value");
   }
-  if (IsUtf8(cell)) return std::string(cell);
-  RETURN_IF_ERROR(
-      Doubt("the text is not UTF-8, and is right only if it is Windows-1252",
-            "save the sheet as CSV UTF-8, convert it with `iconv -f ENCODING -t UTF-8`, "
-            "or add --force to read it as Windows-1252 (Western European)"));
-  return FromWindows1252(cell);
+  if (!IsUtf8Text(cell)) return NotUtf8();
+  return std::string(cell);
 }
 
 Status LoadInput::CheckTsvLine(std::string_view line) {
@@ -455,6 +481,7 @@ Status LoadInput::CheckTsvLine(std::string_view line) {
         "--skip-lines avoids");
   }
   if (HasWindowsPath(line)) Note(kWindowsPath);
+  if (!IsUtf8Text(line)) Note(kBinaryRecord);
   // An export may have such keys and fields, so they are refused only once the input turns out to
   // have another form than an export.
   const bool may_be_export = keys_ascend_ && (!columns_ || has_export_header_) &&
@@ -466,6 +493,9 @@ Status LoadInput::CheckTsvLine(std::string_view line) {
     return Error(Code::kInvalidArgument,
                  fmt::format("in line {}, {}: {}", seen->second.first_line, finding, remedy));
   };
+  RETURN_IF_ERROR(refuse(kBinaryRecord,
+                         "add --encoding with a name such as windows-1252, or add --force to store "
+                         "the bytes as they are"));
   RETURN_IF_ERROR(refuse(
       kQuotedKey, "use --format csv, which reads tables with quotes, or add --force to keep them"));
   return refuse(kWindowsPath,
@@ -604,7 +634,7 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
     if (source_.format == LoadFormat::kJsonl && source_.key.empty() && has("\"type\"") &&
         has("\"elements\""))
       return AddChunkTo(batch, line);
-    return Error(record.error().code(), record.error().message() + RemedyFor(source_.format, line));
+    return AboutLine(record.error(), source_.format, line);
   }
   if (source_.hex) {
     ASSIGN_OR_RETURN(const std::string key, FromHex(record->key));
@@ -617,8 +647,11 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
                           "store the key without a TTL"));
   }
   if (record->value_is_null) Note("a value of null was stored as the text null");
-  RETURN_IF_ERROR(AddRecordTo(batch, *record));
-  return source_.format == LoadFormat::kTsv ? CheckTsvLine(line) : OkStatus();
+  if (source_.format != LoadFormat::kTsv) return AddRecordTo(batch, *record);
+  // CheckTsvLine needs the order of this key, and must refuse the line before the batch changes.
+  ASSIGN_OR_RETURN(const auto key, KeyToStore(record->key));
+  RETURN_IF_ERROR(CheckTsvLine(line));
+  return key ? batch.Put(*key, record->value) : OkStatus();
 }
 
 std::uint32_t LoadInput::Extend(std::uint32_t checksum) const {

@@ -3,8 +3,7 @@
 //
 // This class is not thread-safe. It holds only one unit in memory. For invalid input, it returns
 // kInvalidArgument with a message that gives the position, what was expected and what was found.
-// For common mistakes, the message also suggests a command that works. Input that is probably
-// misread counts as invalid, unless LoadSource::force is set.
+// Input that is probably misread counts as invalid, unless LoadSource::force is set.
 #pragma once
 
 #include <cstdint>
@@ -36,14 +35,11 @@ inline constexpr std::string_view kStoredEmptyKey(
     "d\0",
     4);
 
-// Returns the format of a regular file, guessed from its first line after `skip_lines`. Fails with
-// kInvalidArgument if the format is ambiguous, or if the input is a pipe or another stream.
-Result<LoadFormat> GuessFormat(const std::string& path, std::uint64_t skip_lines);
-
 struct LoadSource {
   std::string path;  // "-" is standard input
   LoadFormat format = LoadFormat::kTsv;
-  bool hex = false;  // if true, TSV keys and values are hex-encoded
+  std::string encoding;  // the iconv name of the encoding of text without a byte order mark
+  bool hex = false;      // if true, TSV keys and values are hex-encoded
   // The names of the CSV columns or JSON fields that hold the key and the value. If these strings
   // are empty, the names "key" and "value" are used.
   std::string key;
@@ -57,6 +53,10 @@ struct LoadSource {
   bool into_server = false;
   bool into_other_database = false;  // --select names a database other than 0
 };
+
+// Returns the format of a regular file, guessed from its first line after `skip_lines`. Fails with
+// kInvalidArgument if the format is ambiguous, or if the input is a pipe or another stream.
+Result<LoadFormat> GuessFormat(const LoadSource& source);
 
 class LoadInput {
  public:

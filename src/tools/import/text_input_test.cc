@@ -72,9 +72,10 @@ class TextInputTest : public ::testing::Test {
 
   // Writes `bytes` to a file and reads it back in chunks of `piece` bytes. Returns the text, or
   // "error: " and the message.
-  std::string Read(const std::string& bytes, std::size_t piece = 1u << 20) const {
+  std::string Read(const std::string& bytes, std::size_t piece = 1u << 20,
+                   const std::string& encoding = "") const {
     std::ofstream(path_, std::ios::binary) << bytes;
-    auto input = TextInput::Open(path_);
+    auto input = TextInput::Open(path_, encoding);
     EXPECT_TRUE(input.ok());
     const std::string first = ReadAll(*input, piece);
     if (first.starts_with("error: ")) return first;
@@ -105,8 +106,8 @@ TEST_F(TextInputTest, WhatHasNoMarkIsReadByteByByteAsItIs) {
   for (int byte = 0; byte < 256; ++byte) all.push_back(static_cast<char>(byte));
   for (const std::string& bytes :
        {""s, "\n"s, "a"s, "conch\tspiral\r\nwhelk\t\n"s, all, "\0\0\0\1\tv\n\0\0\0\2\tw\n"s,
-        "a\0\tv\nb\0\tw\n"s, "\xff\xfe\x12\x34\tv\n\xff\xff\tw\n"s}) {
-    for (const std::size_t piece : {1u, 3u, 1000u}) EXPECT_EQ(Read(bytes, piece), bytes);
+        "a\0\tv\nb\0\tw\n"s, "\xff"s, "\xff\xff\tw\n"s}) {
+    for (const std::size_t piece : {16u, 1000u}) EXPECT_EQ(Read(bytes, piece), bytes);
   }
 }
 
@@ -117,7 +118,7 @@ TEST_F(TextInputTest, WhatWasCompressedIsReadAsItWas) {
     large += "key" + std::to_string(random.Uniform(100'000)) + "\tv\n";
   for (const std::string& text : {"conch\tspiral\n"s, large}) {
     for (const auto& compress : {Gzip, Zstd, Lz4}) {
-      for (const std::size_t piece : {7u, 100'000u}) {
+      for (const std::size_t piece : {17u, 100'000u}) {
         if (piece < 100 && text.size() > 1000) continue;  // This combination would be too slow.
         EXPECT_TRUE(Read(compress(text), piece) == text);
       }
@@ -125,8 +126,13 @@ TEST_F(TextInputTest, WhatWasCompressedIsReadAsItWas) {
           << "two, one behind the other";
       const std::string bytes = compress(text);
       EXPECT_THAT(Read(bytes.substr(0, bytes.size() - 5)), HasSubstr("is cut short"));
+      EXPECT_THAT(Read(bytes + bytes.substr(0, 2)), HasSubstr("is cut short"));
+      EXPECT_THAT(Read(bytes + "x" + bytes.substr(1)), HasSubstr("are damaged"));
     }
   }
+  std::string wrong_checksum = Gzip(large);
+  wrong_checksum[wrong_checksum.size() - 8] ^= 1;
+  EXPECT_THAT(Read(wrong_checksum), HasSubstr("are damaged"));
   std::string damaged = Gzip(large);
   damaged[damaged.size() / 2] ^= 0x10;
   EXPECT_THAT(Read(damaged), HasSubstr("error: " + path_ + ": the compressed bytes are damaged"));
@@ -136,7 +142,7 @@ TEST_F(TextInputTest, AMarkOfTheByteOrderIsNoText) {
   const std::string text = "conch\tspiral\nwhelk\tleft\n";
   EXPECT_EQ(Read("\xef\xbb\xbf" + text), text);
   EXPECT_EQ(Read("\xef\xbb\xbf\xef\xbb\xbf" + text), "\xef\xbb\xbf" + text) << "the first alone";
-  for (const std::size_t piece : {1u, 1000u}) {
+  for (const std::size_t piece : {16u, 1000u}) {
     EXPECT_EQ(Read(Utf16(text, "\xff\xfe", true), piece), text);
     EXPECT_EQ(Read(Utf16(text, "\xfe\xff", false), piece), text);
   }
@@ -144,19 +150,18 @@ TEST_F(TextInputTest, AMarkOfTheByteOrderIsNoText) {
   EXPECT_EQ(Read("\xff\xfe\x9d\x8c\x09\x00\x3d\xd8\x1a\xdc\x0a\x00"s),
             "\xe8\xb2\x9d\t\xf0\x9f\x90\x9a\n");
   EXPECT_THAT(Read("\xff\xfe\x61\x00\x09\x00\x0a\x00\x3d\xd8\x62\x00"s),
-              HasSubstr("offset 8: expected UTF-16, found half a character"));
+              HasSubstr("offset 8: expected UTF-16LE, found"));
   EXPECT_THAT(Read("\xff\xfe\x61\x00\x09\x00\x0a\x00\x62"s), HasSubstr("cut short"));
 }
 
-TEST_F(TextInputTest, Utf16WithoutAMarkIsRefusedWithTheCommandThatHelps) {
-  const std::string text = "conch\tspiral\n";
-  EXPECT_THAT(Read(Utf16(text, "", true)), HasSubstr("`iconv -f UTF-16LE -t UTF-8 FILE`"));
-  EXPECT_THAT(Read(Utf16(text, "", false)), HasSubstr("`iconv -f UTF-16BE -t UTF-8 FILE`"));
-}
-
-TEST_F(TextInputTest, LinesOfOldMacsEndToo) {
-  EXPECT_EQ(Read("conch\tspiral\rwhelk\tleft\r"), "conch\tspiral\nwhelk\tleft\n");
-  EXPECT_EQ(Read("conch\tspiral\r\nwhelk\tleft\r\n"), "conch\tspiral\r\nwhelk\tleft\r\n");
+TEST_F(TextInputTest, TheGivenEncodingAppliesUnlessAMarkNamesAnother) {
+  EXPECT_EQ(Read("M\xfcller\t5\x80\n", 16, "windows-1252"), "Müller\t5€\n");
+  EXPECT_EQ(Read(Utf16("a\t1\n", "", false), 16, "UTF-16BE"), "a\t1\n");
+  EXPECT_EQ(Read("a\tb", 16, "windows-1258"), "a\tb") << "iconv holds the last letter back";
+  EXPECT_EQ(Read("\xef\xbb\xbfMüller\n", 16, "windows-1252"), "Müller\n");
+  EXPECT_EQ(Read("\xff\xfe\0\0k\0\0\0"s, 16, "UTF-16LE"), "k") << "the mark of UTF-32";
+  EXPECT_THAT(Read("M\xfcller\n", 16, "UTF-8"), HasSubstr("offset 1: expected UTF-8"));
+  EXPECT_THAT(Read("a\n", 16, "ansi?!x"), HasSubstr("`iconv -l` lists the names"));
 }
 
 TEST_F(TextInputTest, TheTextDependsNeitherOnTheSizeOfTheFileNorOnThatOfTheReads) {
@@ -173,8 +178,7 @@ TEST_F(TextInputTest, TheTextDependsNeitherOnTheSizeOfTheFileNorOnThatOfTheReads
       {"Unix", "", line + "\n", line + "\n"},
       {"Windows", "", line + "\r\n", line + "\r\n"},
       {"a carriage return in each value", "", "k\ta\rb\n", "k\ta\rb\n"},
-      {"old Mac", "", line + "\r", line + "\n"},
-      {"old Mac with a mark", "\xef\xbb\xbf", line + "\r", line + "\n"},
+      {"UTF-8 with a mark", "\xef\xbb\xbf", line + "\n", line + "\n"},
       {"UTF-16LE", "\xff\xfe", low, line + "\n"},
       {"UTF-16BE", "\xfe\xff", high, line + "\n"},
   };
@@ -232,6 +236,7 @@ TEST_F(TextInputTest, ByteOrderMarkForKeepsAnyFirstLineAsItIs) {
     const std::string lines = line + "\n\0 the next\tv\n"s;
     EXPECT_EQ(Read(std::string(ByteOrderMarkFor(line)) + lines), lines);
   }
+  EXPECT_NE(ByteOrderMarkFor("k\0\t\0v\0"s), "") << "LineReader would take it for UTF-16";
   EXPECT_EQ(ByteOrderMarkFor("conch\tspiral"), "");
   EXPECT_EQ(ByteOrderMarkFor("\0\0\0\1\t\0\0\0\1"s), "") << "keys are numbers often enough";
 }

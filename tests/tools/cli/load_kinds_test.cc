@@ -115,7 +115,7 @@ TEST_F(LoadKindsTest, HexDigitsAreTakenWhereTheyAreAnnounced) {
   EXPECT_THAT(refused.err, HasSubstr("--hex is supported only with --format tsv"));
 }
 
-TEST_F(LoadKindsTest, OtherKindsAreRefusedWithWhatToType) {
+TEST_F(LoadKindsTest, OtherKindsAreRefusedWithTheCause) {
   const struct {
     const char* what;
     std::string bytes;
@@ -124,22 +124,22 @@ TEST_F(LoadKindsTest, OtherKindsAreRefusedWithWhatToType) {
   } kCases[] = {
       {"a truncated export", "conch\tspiral\nwhelk\t" + std::string(4096, 'v'), kTsv,
        "add --force if the line is whole"},
-      {"three columns", "conch\tspiral\t12\n", kTsv, "found 2 tabs; --format csv"},
-      {"backslashes", "unc\t\\\\server\\share\n", kTsv, "sed 's/\\\\/\\\\\\\\/g' FILE"},
-      {"CSV", "conch,spiral\n", kTsv, "found no tab; --format csv"},
-      {"equals signs", "conch=spiral\n", kTsv, "sed 's/=/\\t/' FILE"},
-      {"blanks", "conch spiral\n", kTsv, "sed 's/ /\\t/' FILE"},
-      {"a comment", "conch\tspiral\n# shells\n", kTsv, "grep -v '^[#/]' FILE"},
-      {"a code fence", "```tsv\nconch\tspiral\n```\n", kTsv, "grep -v '^```' FILE"},
-      {"a dump of RocksDB", "0x636f ==> 0x7370\n", kTsv, "sed -n 's/ ==> /\\t/p' FILE"},
-      {"a dump of LMDB", "VERSION=3\nformat=bytevalue\n", kTsv,
-       "paste - - | beach load - --format hex"},
-      {"JSON", "{\"key\":\"a\",\"value\":\"1\"}\n", kTsv, "--format jsonl"},
-      {"an array", "[{\"key\":\"a\",\"value\":\"1\"}]\n", kJsonl, "jq -c '.[]' FILE"},
-      {"an object over several lines", "{\n  \"conch\": \"spiral\"\n}\n", kJsonl, "jq -c . FILE"},
-      {"one object of all", "{\"conch\":\"spiral\"}\n", kJsonl, "jq -c 'to_entries[]'"},
+      {"three columns", "conch\tspiral\t12\n", kTsv, "found 2 tabs, in the line 'conch"},
+      {"backslashes", "unc\t\\\\server\\share\n", kTsv, "after a backslash, found s"},
+      {"CSV", "conch,spiral\n", kTsv, "found no tab, in the line 'conch,spiral'; --format"},
+      {"a comment", "conch\tspiral\n# shells\n", kTsv, "file:2: expected KEY<tab>VALUE"},
+      {"an array", "[{\"key\":\"a\",\"value\":\"1\"}]\n", kJsonl, "found a JSON array"},
+      {"an object over several lines", "{\n  \"conch\": \"spiral\"\n}\n", kJsonl,
+       "each line must be one object"},
+      {"one object of all", "{\"conch\":\"spiral\"}\n", kJsonl, "--key and --value"},
+      {"Latin-1 in JSON", "{\"key\":\"\xe9\",\"value\":\"1\"}\n", kJsonl, "--encoding"},
+      {"Latin-1 in a header", "cl\xe9,value\na,1\n", kCsv, "--encoding"},
+      {"UTF-16LE without a mark", "k\0\t\0v\0\n\0"s, kTsv, "--encoding UTF-16LE"},
+      {"UTF-16BE without a mark", "\0k\0\t\0v\0\n"s, kTsv, "--encoding UTF-16BE"},
+      {"Cyrillic UTF-16 without a mark", "\x3a\4\t\0\x3b\4\r\0\n\0"s, kTsv, "--encoding"},
+      {"mixed line endings", "key,value\ra,\"1\n2\"\r", kCsv, "lone carriage returns"},
       {"half a character", "{\"key\":\"a\",\"value\":\"\\ud83d\"}\n", kJsonl, "in UTF-8"},
-      {"TSV", kShells, kJsonl, "--format tsv"},
+      {"TSV", kShells, kJsonl, "file:1: expected {\"key\""},
       {"xz", "\xfd\x37zXZ\0\0\4\t\n"s, kTsv, "`xz -dc FILE`"},
       {"a workbook", "PK\3\4\x14\t\n", kCsv, "save the sheet as CSV"},
       {"zeros without end", std::string(3'000'000, '\0'), kTsv, "found no tab"},

@@ -18,7 +18,12 @@ doubted() {
 
 check "a stray quote" "*a.csv:2: text follows the closing quote (line 4)*<exit 2>" load a.csv 'key,value\n1,"Heroes\n2,Low\n3,12" mix\n'
 check "two stray quotes" "*a.csv:2: a quoted field spans*" load a.csv 'key;value\n1;"Heroes\n2;12"\n'
-doubted "Windows-1252" "not UTF-8" "Müller=5€" a.csv 'key,value\r\nM\xfcller,5\x80\r\n'
+for content in 'key,value\r\nM\xfcller,5\x80\r\n' 'M\xfcller\t5\x80\r\n' '{"key":"M\xfcller","value":"5\x80"}\n'; do
+  check "Windows-1252 in $content" "*not UTF-8*--encoding*nothing was stored*<exit 2>" load a.txt "$content"
+  check "is loaded with its name" "Müller=5€" load a.txt "$content" --encoding windows-1252
+done
+doubted "binary TSV that is no export" "not UTF-8" "b=2" a.tsv 'b\t2\na\t\xff\n'
+check "binary TSV in the form of an export" "*note: a.tsv:1: *--encoding*b=2" load a.tsv 'a\t\xff\nb\t2\n'
 check "a short row" "*shorter* a=1 b=2" load a.csv 'key,value,more\na,1,x\nb,2\n'
 check "a row without its value" "*a.csv:2: expected 2 columns*<exit 2>" load a.csv 'key,value\na\n'
 check "a foreign apostrophe" "*kept* 1='@home'" load a.csv "id,title\n1,'@home'\n" --key id --value title
