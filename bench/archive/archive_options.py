@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from command_line import CommandLine, built_program, data_folder
+from harness.command_line import CommandLine, built_program, data_folder
 
 SECTIONS = {
     "throughput": "durable writes per second with the archive, relative to the rate without it",

@@ -4,11 +4,11 @@ import time
 from pathlib import Path
 
 from archive_options import ArchiveOptions
-from archive_servers import make_system, use_bucket
-from archive_tool import Archive
-from load import LoadGenerator
-from local_bucket import LocalBucket
-from report import Table, progress
+from harness.archive_tool import Archive
+from harness.load import LoadGenerator
+from harness.local_bucket import LocalBucket, use_bucket
+from harness.report import Table, progress
+from harness.systems import make_system
 
 KINDS = ["PUT", "GET", "LIST", "DELETE"]
 # A follower reads the head every ten seconds, until it has seen that its writes are archived.

@@ -9,15 +9,15 @@ from pathlib import Path
 from statistics import median
 
 from archive_options import ArchiveOptions
-from archive_servers import Standalone, use_bucket
-from archive_tool import Archive
-from load import LoadGenerator
-from local_bucket import LocalBucket
+from harness.archive_tool import Archive
+from harness.load import LoadGenerator
+from harness.local_bucket import LocalBucket, use_bucket
+from harness.processes import END_WITH_PARENT, BenchError, await_idle
+from harness.report import Table, progress
+from harness.resp import Client, expect
+from harness.systems import Standalone
 from peak_memory import PeakMemory
 from plain_download import download, list_objects
-from processes import END_WITH_PARENT, BenchError, await_idle
-from report import Table, progress
-from resp import Client, expect
 
 VALUE_BYTES = 1000
 KEYS_PER_MB = 1_000_000 // VALUE_BYTES

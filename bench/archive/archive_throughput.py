@@ -5,13 +5,12 @@ from pathlib import Path
 from statistics import median
 
 from archive_options import ArchiveOptions
-from archive_servers import make_system, use_bucket
-from archive_tool import Archive
-from load import LoadGenerator
-from local_bucket import LocalBucket
-from processes import BenchError, await_idle
-from report import Table, kilo, progress
-from systems import Cluster
+from harness.archive_tool import Archive
+from harness.load import LoadGenerator
+from harness.local_bucket import LocalBucket, use_bucket
+from harness.processes import BenchError, await_idle
+from harness.report import Table, kilo, progress
+from harness.systems import Cluster, make_system
 
 # Each load has a number of connections, and a number of requests that each connection has in flight.
 LOADS = [(1, 1), (64, 1), (50, 16)]

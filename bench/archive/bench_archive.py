@@ -10,12 +10,12 @@ from archive_options import ArchiveOptions, parse_archive_options
 from archive_requests import measure_requests
 from archive_restore import measure_restores
 from archive_throughput import measure_throughput
-from command_line import prepare_run
-from local_bucket import LocalBucket, local_bucket
+from harness.command_line import prepare_run
+from harness.local_bucket import LocalBucket, local_bucket
+from harness.processes import BenchError
+from harness.report import Table, progress
+from harness.seaweedfs import WEED
 from main import describe_commit, describe_machine, first_line
-from processes import BenchError
-from report import Table, progress
-from seaweedfs import WEED
 
 # Each section has a store and servers of its own, and appends its tables before it fills them.
 MEASUREMENTS: dict[str, Callable[[ArchiveOptions, LocalBucket, Path, list[Table]], None]] = {

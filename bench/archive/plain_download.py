@@ -6,8 +6,8 @@ import urllib.parse
 from pathlib import Path
 from xml.etree import ElementTree
 
-from local_bucket import LocalBucket
-from processes import HOST, BenchError
+from harness.local_bucket import LocalBucket
+from harness.processes import HOST, BenchError
 
 PARALLEL_REQUESTS = 16  # A restore reads 12 pieces or up to 32 segments at once.
 

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-from load import LoadGenerator
+from harness.load import LoadGenerator
+from harness.processes import BenchError, await_idle
+from harness.report import Report, Target, kilo, progress
+from harness.systems import BeachDb, Cluster, Etcd, Valkey
 from options import Options
-from processes import BenchError, await_idle
-from report import Report, Target, kilo, progress
-from systems import BeachDb, Cluster, Etcd, Valkey
 
 FOLLOWER = "BeachDB through a follower"
 VALKEY_WITHOUT_WAIT = "Valkey without WAIT"

@@ -10,12 +10,12 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-from command_line import prepare_run
 from comparison import compare, peers
+from harness.command_line import prepare_run
+from harness.processes import BenchError
+from harness.report import Report, progress
 from options import Options, parse_options
-from processes import BenchError
 from recovery import failover, fetch, restart
-from report import Report, progress
 
 # Each step starts its own clusters, and runs if one of its sections is selected.
 STEPS: list[tuple[set[str], Callable[[Options, Path, Report], None]]] = [

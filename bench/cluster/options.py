@@ -3,7 +3,7 @@
 import os
 from dataclasses import dataclass
 
-from command_line import CommandLine, built_program, data_folder
+from harness.command_line import CommandLine, built_program, data_folder
 
 SECTIONS = {
     "rates": "durable puts and linearizable gets with 1, 64 and 256 clients, compared with etcd",

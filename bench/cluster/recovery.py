@@ -6,11 +6,11 @@ from contextlib import suppress
 from pathlib import Path
 from statistics import median
 
-from load import LoadGenerator
+from harness.load import LoadGenerator
+from harness.processes import BenchError, Node, await_idle, await_result
+from harness.report import Report, Target, kilo, progress
+from harness.systems import BeachDb, call
 from options import Options
-from processes import BenchError, Node, await_idle, await_result
-from report import Report, Target, kilo, progress
-from systems import BeachDb, call
 
 FAILOVER_TARGET = Target(0.6, 0.4, " s")
 RESTART_TARGET = Target(1, 0.2, " s")

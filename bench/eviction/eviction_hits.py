@@ -5,9 +5,9 @@ from collections import OrderedDict
 from statistics import mean
 
 from eviction_setup import KEY_OVERHEAD_BYTES, VALUE_BYTES, EvictionSetup, info_number, verdict
-from processes import BenchError, Node
-from report import Table, progress
-from resp import Client, encode
+from harness.processes import BenchError, Node
+from harness.report import Table, progress
+from harness.resp import Client, encode
 
 STAGES = 100  # The keys are counted after each stage. The first half of the stages is the warm-up.
 BATCH = 50

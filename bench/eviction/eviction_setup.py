@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from command_line import CommandLine, built_program, data_folder
-from processes import FREE_PORTS, HOST, BenchError, Node, await_result
-from systems import call
+from harness.command_line import CommandLine, built_program, data_folder
+from harness.processes import Node
+from harness.systems import call, running_server
 
 SECTIONS = {
     "hits": "the hit rates of LRU and LFU, beside Redis with as many keys",
@@ -50,17 +50,11 @@ class EvictionSetup:
     @contextmanager
     def serve(self, command: list[str]) -> Iterator[Node]:
         """Runs beachd or redis-server in a new directory, for the duration of a `with` block."""
-        with tempfile.TemporaryDirectory(prefix="bench-eviction.", dir=self.directory) as name:
-            directory, port = Path(name).resolve() / "server", next(FREE_PORTS)
-            node = Node(directory, port, [*command, "--dir", str(directory), "--bind", HOST, "--port", str(port)])
-            node.start()
-            try:
-                await_result(lambda: call(node, "PING"), [node])
-                yield node
-            except (BenchError, OSError) as error:
-                raise BenchError(f"{error}\nThe server's log ends with:\n{node.log_tail()}") from error
-            finally:
-                node.kill()
+        with (
+            tempfile.TemporaryDirectory(prefix="bench-eviction.", dir=self.directory) as name,
+            running_server(command, Path(name).resolve() / "server") as node,
+        ):
+            yield node
 
 
 def parse_eviction_setup() -> EvictionSetup:

@@ -7,10 +7,10 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from statistics import median
 
 from eviction_setup import KEY_OVERHEAD_BYTES, VALUE_BYTES, EvictionSetup, info_number, verdict
-from load import LoadGenerator
-from processes import BenchError, Node
-from report import Table, kilo, progress
-from resp import Client, encode
+from harness.load import LoadGenerator
+from harness.processes import BenchError, Node
+from harness.report import Table, kilo, progress
+from harness.resp import Client, encode
 
 WRITERS = 4
 PIPELINE_VALUES = 128

@@ -5,9 +5,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from command_line import prepare_run
+from harness.command_line import prepare_run
+from harness.processes import BenchError
 from main import describe_commit, describe_machine, first_line
-from processes import BenchError
 from search_checkpoints import measure_checkpoints
 from search_rates import measure_documents, measure_queries
 from search_setup import Servers, parse_search_setup

@@ -4,10 +4,9 @@ import time
 from random import Random
 from statistics import median
 
-from processes import Node, await_idle, await_result
-from report import Table, Target, progress
-from resp import Client, encode, expect
-from results import target_row, target_table
+from harness.processes import Node, await_idle, await_result
+from harness.report import Table, Target, progress, target_row, target_table
+from harness.resp import Client, encode, expect
 from search_load import create_index, store, timed
 from search_setup import SearchSetup, Servers
 

@@ -9,9 +9,9 @@ from contextlib import ExitStack
 from statistics import median
 from typing import Any
 
-from processes import HOST, BenchError, Node, await_idle
-from report import Table, kilo
-from resp import Client, encode
+from harness.processes import HOST, BenchError, Node, await_idle
+from harness.report import Table, kilo
+from harness.resp import Client, encode
 
 PIPELINE = 16
 CONNECTIONS = 50

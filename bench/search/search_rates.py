@@ -3,10 +3,9 @@
 import json
 from random import Random
 
-from processes import Node
-from report import Table, Target
-from resp import Client, encode, expect
-from results import target_row, target_table
+from harness.processes import Node
+from harness.report import Table, Target, target_row, target_table
+from harness.resp import Client, encode, expect
 from search_load import compare_rates, create_index, store
 from search_setup import SearchSetup, Servers
 

@@ -1,6 +1,7 @@
 """Defines the command line of scripts/bench/bench-search, and the servers and texts that its sections share."""
 
 import os
+import tempfile
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -8,9 +9,9 @@ from functools import cached_property
 from pathlib import Path
 from random import Random
 
-from command_line import CommandLine, built_program, data_folder
-from processes import FREE_PORTS, HOST, Node, await_result
-from systems import call
+from harness.command_line import CommandLine, built_program, data_folder
+from harness.processes import Node
+from harness.systems import KVROCKS_OPTIONS, running_server
 
 SECTIONS = {
     "documents": "JSON.SET and JSON.GET of 1 KB, beside SET and GET and beside Kvrocks",
@@ -70,16 +71,11 @@ class Servers(ExitStack):
         return self._start(self._setup.beachd, ["--http-port", "off", *options, *self._setup.beachd_options])
 
     def kvrocks(self) -> Node:
-        return self._start(self._setup.kvrocks, ["--rocksdb.write_options.sync", "yes", "--log-dir", "stdout"])
+        return self._start(self._setup.kvrocks, KVROCKS_OPTIONS)
 
     def _start(self, program: str, options: Sequence[str]) -> Node:
-        port = next(FREE_PORTS)
-        directory = self._directory / f"{Path(program).name}-{port}"
-        node = Node(directory, port, [program, "--dir", str(directory), "--bind", HOST, "--port", str(port), *options])
-        node.start()
-        self.callback(node.kill)
-        await_result(lambda: call(node, "PING"), [node])
-        return node
+        directory = Path(tempfile.mkdtemp(prefix=f"{Path(program).name}-", dir=self._directory))
+        return self.enter_context(running_server([program, *options], directory))
 
 
 def parse_search_setup() -> SearchSetup:

@@ -4,8 +4,8 @@ import itertools
 import time
 from statistics import median
 
-from report import Table, progress
-from resp import Client, encode, expect
+from harness.report import Table, progress
+from harness.resp import Client, encode, expect
 from search_load import create_index, for_ms, pipelines, send, store, timed
 from search_setup import SearchSetup, Servers
 

@@ -6,11 +6,10 @@ from statistics import median
 from typing import Any
 
 import numpy as np  # type: ignore[import]
-from load import LoadGenerator
-from processes import BenchError, Node
-from report import Table, Target, progress
-from resp import Client, encode, expect
-from results import target_row, target_table
+from harness.load import LoadGenerator
+from harness.processes import BenchError, Node
+from harness.report import Table, Target, progress, target_row, target_table
+from harness.resp import Client, encode, expect
 from search_load import create_index, for_ms, pipelines, send, store, timed
 from search_setup import SearchSetup, Servers
 

@@ -9,9 +9,9 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from typing import Any, Self
 
-from load import LoadGenerator, LoadResult
-from processes import HOST, BenchError, NotReadyError, await_result
-from resp import Client, ReplyError, Word, encode
+from harness.load import LoadGenerator, LoadResult
+from harness.processes import HOST, BenchError, NotReadyError, await_result
+from harness.resp import Client, ReplyError, Word, encode
 
 SLOTS = 16384
 WRITERS = 8

@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-from processes import END_WITH_PARENT, BenchError, Node, await_idle
-from report import Target, kilo
-from sharded_cluster import ShardedBeachDb
+from harness.processes import END_WITH_PARENT, BenchError, Node, await_idle
+from harness.report import Target, kilo
+from harness.sharded_cluster import ShardedBeachDb
+from harness.systems import BeachDb, call
 from sharding_options import ShardingOptions
 from sharding_report import ShardingReport
-from systems import BeachDb, call
 
 CORES_TARGET = Target(-math.inf, 32)
 # A node has one of each of these threads, however many processors it has.

@@ -8,13 +8,13 @@ from pathlib import Path
 from statistics import median
 
 from cluster_clients import key_in, run_cluster_load
-from load import LoadGenerator, LoadResult
-from processes import Node, await_idle
-from report import Target, kilo, progress
-from sharded_cluster import ShardedBeachDb
+from harness.load import LoadGenerator, LoadResult
+from harness.processes import Node, await_idle
+from harness.report import Target, kilo, progress
+from harness.sharded_cluster import ShardedBeachDb
+from harness.systems import BeachDb, call
 from sharding_options import ShardingOptions
 from sharding_report import ShardingReport, spread
-from systems import BeachDb, call
 
 BYTES_TARGET = Target(0.6, 0.52)
 CPU_TARGET = Target(0.7, 0.55)

@@ -3,7 +3,7 @@
 import os
 from dataclasses import dataclass
 
-from command_line import CommandLine, built_program, data_folder
+from harness.command_line import CommandLine, built_program, data_folder
 
 SECTIONS = {
     "scaling": "the bytes and the CPU time of the busiest of six nodes, compared with three",

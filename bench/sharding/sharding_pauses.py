@@ -7,10 +7,10 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from cluster_clients import Writers, key_in
-from processes import Node, await_idle
-from report import Target, progress
-from resp import Client, encode, expect
-from sharded_cluster import Shard, ShardedBeachDb
+from harness.processes import Node, await_idle
+from harness.report import Target, progress
+from harness.resp import Client, encode, expect
+from harness.sharded_cluster import Shard, ShardedBeachDb
 from sharding_costs import fill
 from sharding_options import ShardingOptions
 from sharding_report import ShardingReport

@@ -4,7 +4,7 @@ import math
 from collections.abc import Sequence
 from statistics import median
 
-from report import Table, Target, progress
+from harness.report import Table, Target, progress
 
 
 def spread(values: Sequence[float], unit: str = "s") -> str:

@@ -7,10 +7,10 @@ from pathlib import Path
 from statistics import median
 
 from cluster_clients import Writers, run_cluster_load
-from load import LoadGenerator, LoadResult
-from processes import await_idle
-from report import kilo, progress
-from sharded_cluster import ShardedBeachDb
+from harness.load import LoadGenerator, LoadResult
+from harness.processes import await_idle
+from harness.report import kilo, progress
+from harness.sharded_cluster import ShardedBeachDb
 from sharding_costs import CONNECTIONS, fill, median_rates
 from sharding_options import ShardingOptions
 from sharding_report import ShardingReport

@@ -1,14 +1,13 @@
 """Sets up Valkey's cluster with three primaries and one replica of each, reshards it and replaces its primaries."""
 
-import subprocess
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from cluster_clients import slot_owners
-from processes import END_WITH_PARENT, FREE_PORTS, HOST, BenchError, Node, NotReadyError, await_result
-from resp import Client
-from systems import NODES, Cluster, call
+from harness.processes import HOST, BenchError, Node, NotReadyError, await_result, free_port, run_program
+from harness.resp import Client
+from harness.systems import NODES, Cluster, call
 
 NODE_TIMEOUT_MS = 1000  # The default is 15 seconds.
 CHANGE_SECONDS = 600
@@ -74,7 +73,7 @@ class ValkeyCluster(Cluster):
         self._run_cli("create", *(node.address for node in self.nodes), "--cluster-replicas", "1", "--cluster-yes")
 
     def _add_node(self) -> Node:
-        port, bus_port = next(FREE_PORTS), next(FREE_PORTS)
+        port, bus_port = free_port(), free_port()
         options = ["--bind", HOST, "--port", str(port), "--save", "", "--repl-diskless-sync-delay", "0"]
         options += ["--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"]
         options += ["--cluster-enabled", "yes", "--cluster-port", str(bus_port)]
@@ -104,11 +103,7 @@ class ValkeyCluster(Cluster):
         return next(node for node in self.nodes if node.port == port)
 
     def _run_cli(self, *words: str) -> None:
-        command = [*END_WITH_PARENT, str(Path(self._program).with_name("valkey-cli")), "--cluster", *words]
-        try:
-            done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=CHANGE_SECONDS)
-        except subprocess.TimeoutExpired as error:
-            raise BenchError(f"valkey-cli --cluster {words[0]} did not finish within {CHANGE_SECONDS} s") from error
+        done = run_program([str(Path(self._program).with_name("valkey-cli")), "--cluster", *words], CHANGE_SECONDS)
         if done.returncode != 0:
             raise BenchError(f"valkey-cli --cluster {words[0]} failed: {done.stderr}{done.stdout[-500:]}")
 

@@ -8,11 +8,11 @@ from pathlib import Path
 
 from bullmq_rate import bullmq
 from cold import cold
-from command_line import prepare_run
 from everyday import ROWS as EVERYDAY_ROWS
 from everyday import everyday
+from harness.command_line import prepare_run
+from harness.processes import BenchError
 from main import describe_commit, describe_machine, first_line
-from processes import BenchError
 from queues import queues
 from rates import ROWS, rates
 from receipts import receipts

@@ -6,9 +6,8 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import servers
-from processes import END_WITH_PARENT, BenchError, Node, await_idle
-from report import Table, Target, progress
-from results import Rounds, rounds_header, target_row, target_table
+from harness.processes import END_WITH_PARENT, BenchError, Node, await_idle
+from harness.report import Rounds, Table, Target, progress, rounds_header, target_row, target_table
 from settings import Settings
 
 

@@ -8,9 +8,9 @@ from pathlib import Path
 from statistics import median
 
 import servers
-from processes import Node, await_idle
-from report import Table, progress
-from resp import Client, encode, expect
+from harness.processes import Node, await_idle
+from harness.report import Table, progress
+from harness.resp import Client, encode, expect
 from settings import Settings
 
 ELEMENT_BYTES = 500

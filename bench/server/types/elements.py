@@ -3,8 +3,8 @@
 import random
 from collections.abc import Iterator, Sequence
 
-from processes import Node
-from resp import Client, Word, encode
+from harness.processes import Node
+from harness.resp import Client, Word, encode
 
 ELEMENTS_PER_COMMAND = 1000
 # These are redis-benchmark's own keys, with the commands that add and count their elements.

@@ -9,11 +9,10 @@ from statistics import median
 import elements
 import redis_benchmark
 import servers
-from load import LoadGenerator, LoadResult
-from processes import Node, await_idle
-from report import Table, progress
-from resp import Client, expect
-from results import Rounds
+from harness.load import LoadGenerator, LoadResult
+from harness.processes import Node, await_idle
+from harness.report import Rounds, Table, progress
+from harness.resp import Client, expect
 from settings import Settings
 
 CLIENTS = 50

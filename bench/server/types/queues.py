@@ -8,8 +8,8 @@ from contextlib import suppress
 from pathlib import Path
 
 import servers
-from report import Table, kilo, progress
-from resp import Client, encode, expect
+from harness.report import Table, kilo, progress
+from harness.resp import Client, encode, expect
 from settings import Settings
 
 BACKLOG = 10_000  # The queues stay far above the inline limit.

@@ -6,8 +6,8 @@ import socket
 import time
 from contextlib import ExitStack
 
-from processes import HOST, BenchError
-from resp import Client, encode
+from harness.processes import HOST, BenchError
+from harness.resp import Client, encode
 
 KEY = "mybitmap"
 BITMAP_BYTES = 16 << 20

@@ -10,10 +10,9 @@ import elements
 import random_bits
 import redis_benchmark
 import servers
-from processes import BenchError, Node, await_idle
-from report import Table, progress
-from resp import Client, expect
-from results import Rounds, rounds_header
+from harness.processes import BenchError, Node, await_idle
+from harness.report import Rounds, Table, progress, rounds_header
+from harness.resp import Client, expect
 from settings import Settings
 
 KEY_RANGE = 100_000

@@ -5,10 +5,9 @@ from pathlib import Path
 
 import redis_benchmark
 import servers
-from processes import Node, await_idle
-from report import Table
-from resp import Client, encode, expect
-from results import Rounds, rounds_header
+from harness.processes import Node, await_idle
+from harness.report import Rounds, Table, rounds_header
+from harness.resp import Client, encode, expect
 from settings import Settings
 
 WORKERS = (50, 500)

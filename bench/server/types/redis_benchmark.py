@@ -5,7 +5,7 @@ import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from processes import HOST, BenchError, Node
+from harness.processes import HOST, BenchError, Node
 from settings import Settings
 
 

@@ -6,10 +6,10 @@ from pathlib import Path
 from statistics import median
 
 import servers
-from load import LoadGenerator
-from processes import Node, NotReadyError, await_idle, await_result
-from report import Table, progress
-from resp import Client, expect
+from harness.load import LoadGenerator
+from harness.processes import Node, NotReadyError, await_idle, await_result
+from harness.report import Table, progress
+from harness.resp import Client, expect
 from settings import Settings
 
 VALUE_BYTES = 1000

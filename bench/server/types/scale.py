@@ -7,10 +7,9 @@ from pathlib import Path
 from statistics import median
 
 import servers
-from processes import BenchError, Node, await_idle
-from report import Table, Target, progress
-from resp import Client, encode, expect
-from results import Rounds, target_row, target_table
+from harness.processes import BenchError, Node, await_idle
+from harness.report import Rounds, Table, Target, progress, target_row, target_table
+from harness.resp import Client, encode, expect
 from settings import Settings
 
 KEY = "collection"

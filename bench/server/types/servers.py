@@ -8,40 +8,25 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from processes import FREE_PORTS, HOST, BenchError, Node, await_result
-from resp import Client
+from harness.processes import Node
+from harness.resp import Client
+from harness.systems import KVROCKS_OPTIONS, running_server
 from settings import Settings
-from systems import call
 
 PEERS = ("Redis", "Valkey")
 REDIS_OPTIONS = ("--save", "", "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0")
 
 
-@contextmanager
-def _running(command: Sequence[str], directory: Path, options: Sequence[str]) -> Iterator[Node]:
-    port = next(FREE_PORTS)
-    node = Node(directory, port, [*command, "--dir", str(directory), "--bind", HOST, "--port", str(port), *options])
-    node.start()
-    try:
-        await_result(lambda: call(node, "PING"), [node])
-        yield node
-    except (BenchError, OSError):
-        print(f"The log of {directory.name} ends with:\n{node.log_tail()}", file=sys.stderr)
-        raise
-    finally:
-        node.kill()
-
-
 def beachdb(settings: Settings, directory: Path, *options: str) -> AbstractContextManager[Node]:
-    return _running([settings.beachd], directory, ["--http-port", "off", *options, *settings.beachd_options])
+    return running_server([settings.beachd, "--http-port", "off", *options, *settings.beachd_options], directory)
 
 
 def redis(settings: Settings, directory: Path) -> AbstractContextManager[Node]:
-    return _running([settings.redis], directory, REDIS_OPTIONS)
+    return running_server([settings.redis, *REDIS_OPTIONS], directory)
 
 
 def kvrocks(settings: Settings, directory: Path) -> AbstractContextManager[Node]:
-    return _running([settings.kvrocks], directory, ["--rocksdb.write_options.sync", "yes", "--log-dir", "stdout"])
+    return running_server([settings.kvrocks, *KVROCKS_OPTIONS], directory)
 
 
 @contextmanager
@@ -62,7 +47,7 @@ def compared(settings: Settings, directory: Path, peers: Sequence[str], *options
             programs = {"Redis": settings.redis, "Valkey": settings.valkey}
             for name in peers:
                 counting = ["env", f"LD_PRELOAD={library}", f"SYNC_COUNT_FILE={directory / name}.syncs"]
-                starts[name] = _running([*counting, programs[name]], directory / name, REDIS_OPTIONS)
+                starts[name] = running_server([*counting, programs[name], *REDIS_OPTIONS], directory / name)
         yield {name: stack.enter_context(start) for name, start in starts.items()}
 
 

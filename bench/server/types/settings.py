@@ -3,7 +3,7 @@
 import os
 from dataclasses import dataclass
 
-from command_line import CommandLine, built_program, data_folder
+from harness.command_line import CommandLine, built_program, data_folder
 
 SECTIONS = {
     "rates": "the rows of redis-benchmark with pipelines of 16, beside Redis and Kvrocks",

@@ -9,17 +9,16 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
-from archive_servers import use_bucket
-from archive_tool import Archive
-from command_line import CommandLine, built_program, data_folder, prepare_run
 from drill_steps import Drill, Plan
-from faulty_proxy import Faults
+from harness.archive_tool import Archive
+from harness.command_line import CommandLine, built_program, data_folder, prepare_run
+from harness.faulty_proxy import Faults
+from harness.local_bucket import local_bucket, use_bucket
+from harness.processes import BenchError
+from harness.report import Table, progress
+from harness.seaweedfs import WEED
 from identical_nodes import IdenticalNodes
 from job_queue import JobQueue
-from local_bucket import local_bucket
-from processes import BenchError
-from report import Table, progress
-from seaweedfs import WEED
 
 BEACHD, BEACH = built_program("beachd"), built_program("beach")
 MODULES = os.environ.get("BULLMQ_MODULES") or "build/job-queues/node_modules"

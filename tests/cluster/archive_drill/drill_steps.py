@@ -8,13 +8,13 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
-from archive_servers import Standalone
-from archive_tool import Archive, now_ms
-from faulty_proxy import Faults
+from harness.archive_tool import Archive, now_ms
+from harness.faulty_proxy import Faults
+from harness.processes import BenchError, Node, NotReadyError, await_result
+from harness.resp import Client
+from harness.systems import Standalone
 from identical_nodes import IdenticalNodes
 from job_queue import JobQueue
-from processes import BenchError, Node, NotReadyError, await_result
-from resp import Client
 from stored_jobs import acknowledgements, stored_jobs
 
 # The producer has fewer jobs than this in flight, so all higher numbers are sent later.

@@ -2,9 +2,9 @@
 
 import shutil
 
-from processes import FREE_PORTS, HOST, Node, NotReadyError, await_result
+from harness.processes import HOST, Node, NotReadyError, await_result, free_ports
+from harness.systems import NODES
 from sentinel_clusters import BeachDbWithSentinel
-from systems import NODES
 
 RESTORE_COMMAND = "beach backup restore"
 
@@ -48,13 +48,11 @@ class IdenticalNodes(BeachDbWithSentinel):
         return int(self._status(self.leader())["term"])
 
     def _start_nodes(self) -> None:
-        peer_ports = [next(FREE_PORTS) for _ in range(NODES)]
+        peer_ports = free_ports(NODES)
         peers = ",".join(f"{HOST}:{port}" for port in peer_ports)
-        shared = ["--cluster", "auto", "--cluster-peers", peers, "--cluster-size", str(NODES), *self._options]
+        shared = ["--cluster", "auto", "--cluster-peers", peers, "--cluster-size", str(NODES)]
         for peer_port in peer_ports:
-            port = next(FREE_PORTS)
-            own = ["--bind", HOST, "--port", str(port), "--peer-port", str(peer_port), "--http-port", "off"]
-            self._start_node(port, "--dir", [*own, *shared])
+            self._start_beachd("--peer-port", str(peer_port), *shared)
 
     def _find_leader(self) -> Node:
         leader = super()._find_leader()

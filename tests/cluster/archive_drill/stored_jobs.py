@@ -3,8 +3,8 @@
 from collections import Counter
 from pathlib import Path
 
-from processes import BenchError
-from resp import Client, encode
+from harness.processes import BenchError
+from harness.resp import Client, encode
 
 QUEUE = "bull:jobs"
 JOBS_PER_PIPELINE = 1000

@@ -8,13 +8,13 @@ import sys
 import tempfile
 from pathlib import Path
 
-from command_line import CommandLine, built_program, data_folder, prepare_run
+from harness.command_line import CommandLine, built_program, data_folder, prepare_run
+from harness.processes import BenchError
+from harness.report import progress
+from harness.resp import expect
 from job_counts import ACKNOWLEDGED, LOST, tables, total
 from libraries import LIBRARIES, RECEIPT_OPTIONS
 from namespaces import enter_namespaces
-from processes import BenchError
-from report import progress
-from resp import expect
 from scenarios import SCENARIOS
 from trial import Trial
 

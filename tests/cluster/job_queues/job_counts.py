@@ -4,9 +4,9 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 
+from harness.report import Table, progress
+from harness.resp import Client
 from libraries import LIBRARIES
-from report import Table, progress
-from resp import Client
 from workload import NO_FAULT, Workload
 
 COLUMNS = ACKNOWLEDGED, LOST, TWICE, HELD, EXITS = "Acknowledged", "Lost", "Run twice", "Held", "Workers that exited"

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
-from processes import Node
+from harness.processes import Node
 
 WORKERS = 2
 

@@ -5,7 +5,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from processes import BenchError
+from harness.processes import BenchError
 
 CLONE_NEWNS, CLONE_NEWUSER, CLONE_NEWNET = 0x20000, 0x10000000, 0x40000000
 

@@ -6,14 +6,14 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from harness.processes import BenchError, Node
+from harness.report import progress
+from harness.resp import Client, ReplyError, expect
+from harness.systems import NODES, BeachDb, Standalone, call
 from namespaces import run_tool
-from processes import BenchError, Node
-from report import progress
-from resp import Client, ReplyError, expect
 from sentinel_clusters import ValkeyWithSentinel
 from server_links import ServerLinks
-from systems import NODES, BeachDb, call
-from trial import Standalone, Trial
+from trial import Trial
 
 PARTITION_SECONDS = 4  # A node of BeachDB fails its requests after three seconds without a leader.
 LAG_SECONDS = 0.05

@@ -5,10 +5,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from processes import FREE_PORTS, HOST, Node, NotReadyError, await_result
-from resp import Client
+from harness.processes import HOST, Node, NotReadyError, await_result, free_port, free_ports
+from harness.resp import Client
+from harness.systems import NODES, BeachDb, Cluster, call
 from server_links import ServerLinks
-from systems import NODES, BeachDb, Cluster, call
 
 MASTER_NAME = "mymaster"
 FAILOVER_SECONDS = 120
@@ -66,7 +66,7 @@ class BeachDbWithSentinel(SentinelCluster, BeachDb):
     def _start_node(self, port: int, directory_option: str, options: Sequence[str]) -> Node:
         if self.links:
             self.links.intercept(HOST, int(options[options.index("--peer-port") + 1]))
-        self.sentinel_ports.append(next(FREE_PORTS))
+        self.sentinel_ports.append(free_port())
         return super()._start_node(port, directory_option, [*options, "--sentinel-port", str(self.sentinel_ports[-1])])
 
     def _live_sentinels(self, dead: Node | None) -> list[int]:
@@ -89,8 +89,8 @@ class ValkeyWithSentinel(SentinelCluster):
         return sum(log.read_text().count("+promoted-slave") for log in self._directory.glob("Valkey-sentinel-*.log"))
 
     def _start_nodes(self) -> None:
-        ports = [next(FREE_PORTS) for _ in range(NODES)]
-        self.sentinel_ports = [next(FREE_PORTS) for _ in range(NODES)]
+        ports = free_ports(NODES)
+        self.sentinel_ports = free_ports(NODES)
         for port in ports:
             if self.links:
                 self.links.intercept(VALKEY_SOURCE, port)

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
 
+from harness.processes import HOST, Node
 from namespaces import run_tool
-from processes import HOST, Node
 
 RELAY_HOST = "127.0.0.2"
 

@@ -7,26 +7,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
+from harness.resp import Client
+from harness.sharded_cluster import Shard, ShardedBeachDb
+from harness.systems import Cluster
 from job_counts import Counts, count_jobs
-from processes import FREE_PORTS, HOST, Node
-from resp import Client
 from sentinel_clusters import BeachDbWithSentinel, SentinelCluster, ValkeyWithSentinel
 from server_links import ServerLinks
-from sharded_cluster import Shard, ShardedBeachDb
-from systems import BeachDb, Cluster, call
 from workload import Workload
 
 C = TypeVar("C", bound=Cluster)
-
-
-class Standalone(BeachDb):
-    def _start_nodes(self) -> None:
-        port = next(FREE_PORTS)
-        self._start_node(port, "--dir", ["--bind", HOST, "--port", str(port), "--http-port", "off", *self._options])
-
-    def _find_leader(self) -> Node:
-        call(self.nodes[0], "PING")
-        return self.nodes[0]
 
 
 class ShardedWithSentinel(BeachDbWithSentinel, ShardedBeachDb):

@@ -9,10 +9,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Self
 
+from harness.processes import Node, NotReadyError, await_result
+from harness.report import progress
 from job_queue import JobQueue
 from libraries import LIBRARIES
-from processes import Node, NotReadyError, await_result
-from report import progress
 
 BACKLOG = 20
 JOB_MS = 100

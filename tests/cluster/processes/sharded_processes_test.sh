@@ -7,5 +7,5 @@ if [ ! -x build/go/cluster_processes ]; then
   echo "skipped: the checker is missing: run scripts/setup/build-go-program tests/cluster/processes"
   exit 0
 fi
-export PYTHONPATH=bench/cluster:bench/server/types:bench/sharding
+export PYTHONPATH=tests/support
 exec python3 -B tests/cluster/sharding_drill/short_drill.py "${BEACHDB_SEED:-1}"

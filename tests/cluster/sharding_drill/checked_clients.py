@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
 
-from processes import END_WITH_PARENT, BenchError, Node
+from harness.processes import END_WITH_PARENT, BenchError, Node
 
 CHECKER = "build/go/cluster_processes"
 

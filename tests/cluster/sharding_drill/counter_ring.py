@@ -3,8 +3,8 @@
 import threading
 import time
 
-from processes import BenchError, NotReadyError, await_result
-from resp import Client, expect
+from harness.processes import BenchError, NotReadyError, await_result
+from harness.resp import Client, expect
 
 COUNTERS = [f"counter:{number}" for number in range(32)]
 INTERVAL_SECONDS = 0.002

@@ -3,9 +3,9 @@
 from collections.abc import Callable
 
 from checked_clients import CheckedClients
-from processes import Node, NotReadyError, await_result
-from sharded_cluster import CHANGE_SECONDS, Shard, ShardedBeachDb
-from systems import call
+from harness.processes import Node, NotReadyError, await_result
+from harness.sharded_cluster import CHANGE_SECONDS, Shard, ShardedBeachDb
+from harness.systems import call
 
 
 class LoadedCluster:

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from processes import FREE_PORTS, HOST
-from sharded_cluster import ShardedBeachDb, run_beach
+from harness.processes import HOST, free_ports
+from harness.sharded_cluster import ShardedBeachDb, run_beach
 
 
 class RestoredCluster(ShardedBeachDb):
@@ -20,9 +20,7 @@ class RestoredCluster(ShardedBeachDb):
             target = self._directory / f"{self.name}-{part}"
             words = [str(self._repository), str(target), "--part", f"{part}/{self._parts}", *identity]
             identity = ["--cluster-id", run_beach(self.beach, "backup", "restore", *words)["cluster_id"]]
-        peer_ports = [next(FREE_PORTS) for _ in range(self._parts)]
+        peer_ports = free_ports(self._parts)
         peers = ",".join(f"{HOST}:{port}" for port in peer_ports)
         for peer_port in peer_ports:
-            port = next(FREE_PORTS)
-            own = ["--bind", HOST, "--port", str(port), "--peer-port", str(peer_port), "--http-port", "off"]
-            self._start_node(port, "--dir", [*own, "--cluster", "join", "--cluster-peers", peers, *self._options])
+            self._start_beachd("--peer-port", str(peer_port), "--cluster", "join", "--cluster-peers", peers)

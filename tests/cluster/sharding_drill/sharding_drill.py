@@ -11,10 +11,10 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from checked_clients import CHECKER
-from command_line import CommandLine, built_program, data_folder, prepare_run
-from processes import BenchError
-from report import Table, progress
-from sharded_cluster import ShardedBeachDb
+from harness.command_line import CommandLine, built_program, data_folder, prepare_run
+from harness.processes import BenchError
+from harness.report import Table, progress
+from harness.sharded_cluster import ShardedBeachDb
 from sharding_steps import Plan, ShardingDrill
 
 BEACHD, BEACH = built_program("beachd"), built_program("beach")

@@ -7,12 +7,12 @@ from pathlib import Path
 
 from checked_clients import CheckedClients
 from counter_ring import CounterRing, stored_increments
+from harness.processes import BenchError, Node, NotReadyError, await_result
+from harness.resp import Client, expect
+from harness.sharded_cluster import CHANGE_SECONDS, Shard, ShardedBeachDb
 from job_queue import JobQueue
 from loaded_cluster import LoadedCluster
-from processes import BenchError, Node, NotReadyError, await_result
-from resp import Client, expect
 from restored_cluster import RestoredCluster
-from sharded_cluster import CHANGE_SECONDS, Shard, ShardedBeachDb
 from stored_jobs import stored_jobs
 from stored_keys import check_keys, write_keys
 

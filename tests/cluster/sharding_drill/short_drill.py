@@ -6,10 +6,10 @@ import tempfile
 from pathlib import Path
 
 from checked_clients import CheckedClients
-from command_line import built_program
+from harness.command_line import built_program
+from harness.processes import BenchError
+from harness.sharded_cluster import ShardedBeachDb
 from loaded_cluster import LoadedCluster
-from processes import BenchError
-from sharded_cluster import ShardedBeachDb
 from stored_keys import check_keys, write_keys
 
 KEYS = 5000

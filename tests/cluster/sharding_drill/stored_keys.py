@@ -3,7 +3,7 @@
 import hashlib
 from collections.abc import Iterator
 
-from resp import Client, encode, expect
+from harness.resp import Client, encode, expect
 
 KEYS_PER_COMMAND = 1000
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from resp import Client, encode
+from harness.resp import Client, encode
 
 TYPES = ["string", "hash", "list", "set", "zset", "stream"]
 KEYS_PER_PIPELINE = 100

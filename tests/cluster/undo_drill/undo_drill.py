@@ -11,15 +11,14 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from archive_servers import use_bucket
-from archive_tool import Archive
-from command_line import CommandLine, built_program, data_folder, prepare_run
 from counter_ring import CounterRing
-from local_bucket import local_bucket
-from processes import BenchError
-from report import Table, progress
-from seaweedfs import WEED
-from sharded_cluster import ShardedBeachDb
+from harness.archive_tool import Archive
+from harness.command_line import CommandLine, built_program, data_folder, prepare_run
+from harness.local_bucket import local_bucket, use_bucket
+from harness.processes import BenchError
+from harness.report import Table, progress
+from harness.seaweedfs import WEED
+from harness.sharded_cluster import ShardedBeachDb
 from typed_keys import Accident
 from undo_steps import UndoDrill
 

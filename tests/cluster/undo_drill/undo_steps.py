@@ -7,11 +7,11 @@ from datetime import datetime
 from pathlib import PurePosixPath
 from typing import Any
 
-from archive_tool import TIMEOUT_SECONDS, Archive, now_ms
 from counter_ring import COUNTERS, CounterRing, stored_increments
-from processes import BenchError, NotReadyError, await_result
-from resp import Client, expect
-from sharded_cluster import ShardedBeachDb
+from harness.archive_tool import TIMEOUT_SECONDS, Archive, now_ms
+from harness.processes import BenchError, NotReadyError, await_result
+from harness.resp import Client, expect
+from harness.sharded_cluster import ShardedBeachDb
 from stored_keys import check_values, write_keys
 from typed_keys import Accident, Key, read_states
 

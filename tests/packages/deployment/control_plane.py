@@ -7,14 +7,13 @@ import json
 import os
 import secrets
 import ssl
-import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from harness.processes import HOST, Process, free_ports
 from helm import HELM, NAMESPACE
 from network import GATEWAY
-from seaweedfs import HOST, free_ports
 from steps import ROOT, Failure, Json, run, wait_until
 
 PROGRAMS = Path(os.environ.get("KUBERNETES_BIN") or ROOT / "build/conda/kubernetes/bin")
@@ -33,7 +32,7 @@ class ControlPlane:
         self.folder = Path(tempfile.mkdtemp(prefix="kubernetes-", dir=parent))
         self.port, *self._etcd_ports = free_ports(3)
         self._token = secrets.token_hex(16)
-        self._processes: list[subprocess.Popen[bytes]] = []
+        self._processes: dict[str, Process] = {}
         # With this environment, the programs know none of the user's clusters.
         self._env = {"HOME": str(self.folder), "PATH": os.environ["PATH"], "KUBECONFIG": f"{self.folder}/config"}
         self._certificate = self.folder / "tls.crt"
@@ -57,12 +56,12 @@ class ControlPlane:
         (self.folder / "config").write_text(json.dumps(config))
 
     def _start(self, program: str, options: str) -> None:
-        with (self.folder / f"{program}.log").open("w") as log:
-            command = [str(PROGRAMS / program), *options.split()]
-            self._processes.append(subprocess.Popen(command, cwd=self.folder, env=self._env, stdout=log, stderr=log))
+        command = [str(PROGRAMS / program), *options.split()]
+        self._processes[program] = Process(command, self.folder / f"{program}.log", self._env, cwd=self.folder)
+        self._processes[program].start()
 
     def _has(self, path: str) -> bool:
-        if ended := [process.args for process in self._processes if process.poll() is not None]:
+        if ended := [program for program, process in self._processes.items() if process.has_exited]:
             raise Failure(f"{ended} has ended: see its log in {self.folder}")
         try:
             return self._send("GET", path, None)[0] == 200
@@ -100,9 +99,8 @@ class ControlPlane:
             self._start_all()
             yield self
         finally:
-            for process in reversed(self._processes):
+            for process in reversed(self._processes.values()):
                 process.kill()
-                process.wait()
 
     def _send(self, method: str, path: str, body: Json | None) -> tuple[int, str]:
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"

@@ -1,16 +1,15 @@
 """Follows the manual through the loss of a quorum, and through the restore of a sharded cluster in parts."""
 
-import contextlib
 import json
 import re
 import secrets
 
+from harness.seaweedfs import REGION, SeaweedFS
 from helm import Helm
-from load import Client
+from load import connect
 from pod import Host
 from release import Release, Secrets
 from scenarios import Watch, certificate_for
-from seaweedfs import REGION, SeaweedFS
 from steps import Json, check
 
 
@@ -76,7 +75,7 @@ def rotate_the_keys_of_the_store(release: Release, keys: dict[str, str]) -> None
 
 def position_before_a_flush(release: Release) -> str:
     """Runs FLUSHALL, and returns the position that `beach backup list` shows for it in a pod."""
-    with contextlib.closing(Client(release.pods[0].address, release.access())) as client:
+    with connect(release.pods[0].address, release.access()) as client:
         client.call("FLUSHALL")
 
     def positions() -> list[str]:

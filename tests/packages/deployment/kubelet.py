@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import Any, Literal
 
 from control_plane import ControlPlane, is_stopping
+from harness.processes import HOST
 from release import expand
-from seaweedfs import HOST
 from steps import Json, wait_until
 
 # A "silent" node is down, but Kubernetes has not noticed. A "needed" node is ready, but refuses to be stopped.

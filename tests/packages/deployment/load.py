@@ -1,13 +1,13 @@
 """Writes to the ready pods of a cluster, and checks the outcome of every write on every pod."""
 
 import itertools
-import socket
-import ssl
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from harness.processes import NotReadyError
+from harness.resp import Client, ReplyError
 from steps import Failure
 
 WRITERS = 3
@@ -23,41 +23,10 @@ class Access:
     name: str | None = None
 
 
-class ErrorReply(Exception):
-    """The server has answered a command with an error."""
-
-
-class Client:
-    def __init__(self, address: str, access: Access) -> None:
-        self._socket = socket.create_connection((address, access.port), timeout=10)
-        if access.ca is not None:
-            context = ssl.create_default_context(cafile=access.ca)
-            self._socket = context.wrap_socket(self._socket, server_hostname=access.name)
-        self._replies = self._socket.makefile("rb")
-        self.call("AUTH", access.password)
-
-    def close(self) -> None:
-        self._replies.close()
-        self._socket.close()
-
-    def call(self, *words: str) -> list[str | None]:
-        """Returns the elements of the reply, or the reply itself as a list of one."""
-        request = f"*{len(words)}\r\n" + "".join(f"${len(word.encode())}\r\n{word}\r\n" for word in words)
-        self._socket.sendall(request.encode())
-        return self._read()
-
-    def _read(self) -> list[str | None]:
-        line = self._replies.readline().decode()
-        if not line.endswith("\r\n"):
-            raise ConnectionError("the server has closed the connection")
-        kind, text = line[0], line[1:-2]
-        if kind == "-":
-            raise ErrorReply(text)
-        if kind == "*":
-            return [element for _ in range(int(text)) for element in self._read()]
-        if kind == "$":
-            return [None if text == "-1" else self._replies.read(int(text) + 2)[:-2].decode()]
-        return [text]
+def connect(address: str, access: Access) -> Client:
+    client = Client(access.port, address, timeout=10, ca=access.ca, name=access.name)
+    client.call("AUTH", access.password)
+    return client
 
 
 class Load:
@@ -84,12 +53,12 @@ class Load:
             if not (addresses := self._endpoints()):
                 continue
             try:
-                client = Client(addresses[number % len(addresses)], self._access)
-            except OSError:
-                continue  # The pod has ended since it was ready.
-            except ErrorReply as error:
-                self._surprises.append(f"AUTH: {error}")
+                client = connect(addresses[number % len(addresses)], self._access)
+            except ReplyError as error:
+                self._surprises.append(f"AUTH: {error.text}")
                 return
+            except (NotReadyError, OSError):
+                continue  # The pod has ended since it was ready.
             while not self._stopped.wait(PAUSE_SECONDS) and self._set(client, next(keys)):
                 pass
             client.close()
@@ -97,13 +66,13 @@ class Load:
     def _set(self, client: Client, key: str) -> bool:
         try:
             client.call("SET", key, key)
-        except OSError:
-            self.uncertain.append(key)
+        except ReplyError as error:
+            (self.refused if error.text.startswith("TRYAGAIN") else self.uncertain).append(key)
+            if not error.text.startswith(("TRYAGAIN", "UNKNOWN")):
+                self._surprises.append(f"SET {key}: {error.text}")
             return False
-        except ErrorReply as error:
-            (self.refused if str(error).startswith("TRYAGAIN") else self.uncertain).append(key)
-            if not str(error).startswith(("TRYAGAIN", "UNKNOWN")):
-                self._surprises.append(f"SET {key}: {error}")
+        except (NotReadyError, OSError):
+            self.uncertain.append(key)
             return False
         self.acknowledged.append(key)
         return True
@@ -117,10 +86,10 @@ class Load:
         """Raises Failure unless a node has every acknowledged write so far, and no refused one."""
         if self._surprises:
             raise Failure(f"the clients got unexpected errors: {self._surprises[:5]}")
-        expected: dict[str, str | None] = {key: key for key in self.acknowledged[:]}
+        expected: dict[str, bytes | None] = {key: key.encode() for key in self.acknowledged[:]}
         expected.update((key, None) for key in self.refused[:])
         keys = list(expected)
-        client = Client(address, access)
+        client = connect(address, access)
         for start in range(0, len(keys), KEYS_PER_READ):
             batch = keys[start : start + KEYS_PER_READ]
             for key, value in zip(batch, client.call("MGET", *batch), strict=True):

@@ -8,13 +8,13 @@ import sys
 
 from chart_checks import check_chart
 from disasters import run_recovery, run_shards
+from harness.seaweedfs import SeaweedFS
 from helm import Helm
 from image import DEFAULT, Image
 from network import Network
 from pod import Host
 from redis_image import run_redis_image
 from scenarios import run_chart, run_compose, run_single_pod
-from seaweedfs import SeaweedFS
 from steps import BUILD, Failure
 
 PARTS = ("lint", "redis", "compose", "single", "recovery", "chart", "shards")

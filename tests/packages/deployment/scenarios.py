@@ -10,11 +10,11 @@ from pathlib import Path
 from compose import ComposeProject
 from container import Mount
 from deployment import Deployment
+from harness.seaweedfs import REGION, SeaweedFS
 from helm import Helm
-from load import Client, Load
+from load import Load, connect
 from pod import Host
 from release import DOMAIN, Release, Secrets
-from seaweedfs import REGION, SeaweedFS
 from steps import Json, check, run
 
 WRITES_PER_STEP = 50
@@ -124,8 +124,8 @@ def update_and_scale(release: Release, watch: Watch) -> None:
         release.upgrade({"options": {"max-connections": 777}})
         release.await_health()
         for pod in release.pods.values():
-            with contextlib.closing(Client(pod.address, release.access())) as client:
-                check("a pod has the new option", client.call("CONFIG", "GET", "max-connections")[1], "777")
+            with connect(pod.address, release.access()) as client:
+                check("a pod has the new option", client.call("CONFIG", "GET", "max-connections")[1], b"777")
     with watch.step("a fourth pod", new_members=1):
         release.upgrade({"replicas": 4})
     with watch.step("three pods again"):
@@ -140,7 +140,7 @@ def flush_by_accident(release: Release) -> str:
     print("== FLUSHALL, and the loss of all pods", flush=True)
     before = math.ceil(time.time()) + 1
     release.wait_until("that second is over", lambda: time.time() > before + 1)
-    with contextlib.closing(Client(release.pods[0].address, release.access())) as client:
+    with connect(release.pods[0].address, release.access()) as client:
         client.call("FLUSHALL")
 
     def is_archived() -> bool:

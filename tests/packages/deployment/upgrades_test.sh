@@ -2,4 +2,4 @@
 # Upgrades the chart in a real control plane of Kubernetes. README.md describes the test.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
-PYTHONPATH=tests/tools/object_store exec python3 -B tests/packages/deployment/upgrades.py
+PYTHONPATH=tests/support exec python3 -B tests/packages/deployment/upgrades.py

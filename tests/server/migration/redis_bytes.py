@@ -2,6 +2,8 @@
 
 import struct
 
+from harness.resp import encode
+
 
 def string(text: bytes) -> bytes:
     return b"\x80" + struct.pack(">I", len(text)) + text
@@ -16,7 +18,4 @@ def rdb(*items: bytes) -> bytes:
 
 
 def commands(*lines: str) -> bytes:
-    def encode(words: list[bytes]) -> bytes:
-        return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-
-    return b"".join(encode(line.encode().split()) for line in lines)
+    return b"".join(encode(*line.encode().split()) for line in lines)

@@ -4,17 +4,12 @@ import contextlib
 import socket
 import threading
 from pathlib import Path
-from typing import BinaryIO, Self
+from typing import Self
+
+from harness.processes import NotReadyError
+from harness.resp import read_value
 
 REPLICATION_ID = "5" * 40
-
-
-def _read_command(requests: BinaryIO) -> list[str]:
-    """Returns no words at the end of the connection."""
-    words = []
-    for _ in range(int(requests.readline()[1:] or 0)):
-        words.append(requests.read(int(requests.readline()[1:]) + 2)[:-2].decode())
-    return words
 
 
 class ScriptedRedis:
@@ -60,8 +55,8 @@ class ScriptedRedis:
                 threading.Thread(target=self._serve, args=self._listener.accept()[:1], daemon=True).start()
 
     def _serve(self, client: socket.socket) -> None:
-        with client, client.makefile("rb") as requests, contextlib.suppress(OSError):
-            while words := _read_command(requests):
+        with client, client.makefile("rb") as requests, contextlib.suppress(NotReadyError, OSError):
+            while words := [word.decode() for word in read_value(requests)]:
                 if words[0] == "PSYNC":
                     self._add_replica(client, words[1], int(words[2]))
                 elif words[0] == "INFO":

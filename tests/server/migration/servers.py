@@ -1,10 +1,8 @@
 """Starts Redis, beachd and `beach follow` in a temporary directory, and ends them after the test."""
 
-import contextlib
 import json
 import os
 import random
-import socket as sockets
 import subprocess
 import tempfile
 import time
@@ -13,6 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import redis
+from harness.processes import Process, free_ports
 
 BIN = Path(os.environ["BEACHDB_BIN_DIR"])
 SEED = int(os.environ.get("BEACHDB_SEED", random.randrange(1 << 32)))
@@ -27,25 +26,19 @@ def wait_until(what: str, condition: Callable[[], object]) -> None:
         time.sleep(0.01)
 
 
-def free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(sockets.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
-
-
 class Server:
     def __init__(self, socket: Path, command: list[object]) -> None:
         self.socket = str(socket)
-        self._command = [str(word) for word in command]
+        self._log = Path(self.socket + ".log")
+        self._process = Process([str(word) for word in command], self._log)
         self._clients: dict[int, redis.Redis] = {}
         self.start()
 
     def start(self) -> None:
-        log = Path(self.socket + ".log")
-        with log.open("ab") as file:
-            self._process = subprocess.Popen(self._command, stdout=file, stderr=file)
+        self._process.start()
 
         def answers() -> bool:
-            assert self._process.poll() is None, log.read_text()
+            assert not self._process.has_exited, self._log.read_text()
             try:
                 return self("PING") == b"PONG"
             except redis.ConnectionError:
@@ -54,11 +47,10 @@ class Server:
         wait_until(f"{self.socket} answers", answers)
 
     def send_signal(self, number: int) -> None:
-        self._process.send_signal(number)
+        os.kill(self._process.pid, number)
 
     def kill(self) -> None:
         self._process.kill()
-        self._process.wait()
         for client in self._clients.values():
             client.connection_pool.disconnect()
 

@@ -8,7 +8,8 @@ import subprocess
 from pathlib import Path
 
 import redis
-from servers import BIN, MigrationTest, Server, free_ports
+from harness.processes import free_ports
+from servers import BIN, MigrationTest, Server
 
 # Every key and channel is named 1 or 2, so that each word also serves as a number of keys.
 PATTERNS = ["~1", "~2", "~[12]", "%R~1", "%W~1", "%R~2*", "%W~?", "%RW~2", "resetkeys", "&1", "&[2]", "resetchannels"]

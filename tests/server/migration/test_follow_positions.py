@@ -1,6 +1,7 @@
 """Tests that `beach follow` continues in the right database, and in the right history of Redis."""
 
-from servers import MigrationTest, Server, free_ports, wait_until
+from harness.processes import free_ports
+from servers import MigrationTest, Server, wait_until
 
 
 def keys_by_database(server: Server) -> dict[int, list[bytes]]:

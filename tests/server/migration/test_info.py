@@ -6,7 +6,8 @@ import re
 from pathlib import Path
 
 import redis
-from servers import BIN, MigrationTest, Server, free_ports, wait_until
+from harness.processes import free_ports
+from servers import BIN, MigrationTest, Server, wait_until
 
 MANUAL = Path(__file__).parents[3] / "docs/reference/resp.md"
 LIBRARY = "#!lua name=shells\nfor i = 1, 3 do redis.register_function('f' .. i, function() return i end) end"

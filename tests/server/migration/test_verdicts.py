@@ -2,8 +2,9 @@
 
 import threading
 
+from harness.processes import free_ports
 from proxy import Proxy
-from servers import MigrationTest, Server, free_ports, wait_until
+from servers import MigrationTest, Server, wait_until
 from workload import contents, fill
 
 

@@ -9,8 +9,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-from faulty_proxy import ALL_FAULTS, Faults
-from local_bucket import LocalBucket, local_bucket
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+
+from harness.faulty_proxy import ALL_FAULTS, Faults
+from harness.local_bucket import LocalBucket, local_bucket
 
 FAULTS = Faults(rate=0.15, delay_seconds=0.01)
 

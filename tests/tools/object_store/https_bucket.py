@@ -11,16 +11,18 @@ import sys
 import threading
 from pathlib import Path
 
-from faulty_proxy import FaultyProxy, ProxyServer
-from local_bucket import local_bucket
-from seaweedfs import free_ports
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+
+from harness.faulty_proxy import FaultyProxy, ProxyServer
+from harness.local_bucket import local_bucket
+from harness.processes import free_port
 
 
 def main(directory: str, certificate: str, key: str, *command: str) -> int:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate, key)
     with local_bucket(Path(directory)) as bucket:
-        proxy = FaultyProxy(free_ports(1)[0], bucket.store.port, seed=1)
+        proxy = FaultyProxy(free_port(), bucket.store.port, seed=1)
         proxy.resume()
         server = ProxyServer(proxy)
         server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)

@@ -1,14 +1,13 @@
 """Operates a sharded BeachDB cluster on loopback with `beach`, and reads the state of its shards."""
 
 import json
-import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from processes import END_WITH_PARENT, FREE_PORTS, BenchError, Node, NotReadyError, await_result
-from systems import BeachDb, call
+from harness.processes import BenchError, Node, NotReadyError, await_result, free_port, run_program
+from harness.systems import BeachDb, call
 
 CHANGE_SECONDS = 600
 POLL_SECONDS = 0.1
@@ -27,11 +26,7 @@ class Shard:
 
 def run_beach(beach: str, *words: str) -> dict[str, Any]:
     """Runs `beach --json WORDS`, and returns its report. Raises an error unless the exit code is 0."""
-    command = [*END_WITH_PARENT, beach, "--json", *words]
-    try:
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=CHANGE_SECONDS)
-    except subprocess.TimeoutExpired as error:
-        raise BenchError(f"beach {' '.join(words)} did not finish within {CHANGE_SECONDS} s") from error
+    done = run_program([beach, "--json", *words], CHANGE_SECONDS)
     if done.returncode != 0:
         raise BenchError(f"beach {' '.join(words)} exited with code {done.returncode}: {done.stderr}{done.stdout}")
     report: dict[str, Any] = json.loads(done.stdout)
@@ -129,7 +124,7 @@ class ShardedBeachDb(BeachDb):
         return call(self.running()[0], "BEACH.CLUSTER", "STATUS") or ""
 
     def _start_node(self, port: int, directory_option: str, options: Sequence[str]) -> Node:
-        cluster_port = next(FREE_PORTS)
+        cluster_port = free_port()
         node = super()._start_node(port, directory_option, [*options, "--redis-cluster-port", str(cluster_port)])
         self._cluster_ports[node] = cluster_port
         return node

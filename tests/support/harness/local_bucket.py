@@ -1,4 +1,4 @@
-"""Provides a bucket for end-to-end tests: SeaweedFS behind a proxy that injects faults. See README.md."""
+"""Provides a bucket for end-to-end tests: SeaweedFS behind a proxy that injects faults."""
 
 import contextlib
 import dataclasses
@@ -6,8 +6,9 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
-from faulty_proxy import FaultyProxy
-from seaweedfs import HOST, REGION, SeaweedFS, free_ports
+from harness.faulty_proxy import FaultyProxy
+from harness.processes import HOST, free_port
+from harness.seaweedfs import REGION, SeaweedFS
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,7 +43,14 @@ def local_bucket(directory: Path, seed: int = 1) -> Iterator[LocalBucket]:
         store = SeaweedFS(directory, "tidepool")
         store.start()
         running.callback(store.stop)
-        proxy = FaultyProxy(free_ports(1)[0], store.port, seed)
+        proxy = FaultyProxy(free_port(), store.port, seed)
         proxy.start()
         running.callback(proxy.stop)
         yield LocalBucket(store, proxy)
+
+
+def use_bucket(bucket: LocalBucket, *, direct: bool) -> None:
+    """Makes the programs that start from now on use the bucket's proxy, or with `direct` the store itself."""
+    environment = bucket.environment(direct=direct)
+    os.environ.clear()
+    os.environ.update(environment, no_proxy="*")

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Protocol
 
-from processes import END_WITH_PARENT, BenchError
+from harness.processes import END_WITH_PARENT, BenchError
 
 TIMEOUT_SECONDS = 600
 

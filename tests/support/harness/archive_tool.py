@@ -1,15 +1,14 @@
 """Runs `beach backup` on an archive, and waits for the archive to reach a time."""
 
 import json
-import subprocess
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from local_bucket import LocalBucket
-from processes import END_WITH_PARENT, BenchError, Node, NotReadyError, await_result
-from systems import Cluster, call
+from harness.local_bucket import LocalBucket
+from harness.processes import BenchError, Node, NotReadyError, await_result, run_program
+from harness.systems import Cluster, call
 
 TIMEOUT_SECONDS = 1200
 
@@ -27,14 +26,8 @@ class Archive:
 
     def run(self, subcommand: str, *arguments: str, exit_code: int = 0) -> dict[str, Any]:
         """Runs `beach backup SUBCOMMAND URL ARGUMENTS`, and returns its JSON report."""
-        command = [*END_WITH_PARENT, self.beach, "--json", "backup", subcommand, self.url, *arguments]
-        environment = self.bucket.environment(direct=self.direct)
-        try:
-            done = subprocess.run(
-                command, env=environment, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS
-            )
-        except subprocess.TimeoutExpired as error:
-            raise BenchError(f"beach backup {subcommand} did not finish within {TIMEOUT_SECONDS} s") from error
+        command = [self.beach, "--json", "backup", subcommand, self.url, *arguments]
+        done = run_program(command, TIMEOUT_SECONDS, self.bucket.environment(direct=self.direct))
         if done.returncode != exit_code:
             kind = NotReadyError if "holds no archive" in done.stderr else BenchError
             raise kind(f"beach backup {subcommand} exited with code {done.returncode}: {done.stderr}{done.stdout}")

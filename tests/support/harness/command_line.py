@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from report import progress
+from harness.report import progress
 
 
 def positive(text: str) -> int:

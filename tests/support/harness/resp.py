@@ -1,10 +1,12 @@
-"""Provides a small RESP2 client with pipelining, so that the benchmarks need no client library."""
+"""Provides a small RESP2 client with pipelining, so that the tests and benchmarks need no client library."""
 
 import socket
+import ssl
 from collections.abc import Iterable, Sequence
-from typing import Any, Self
+from pathlib import Path
+from typing import Any, BinaryIO, Self
 
-from processes import HOST, BenchError, NotReadyError
+from harness.processes import HOST, BenchError, NotReadyError
 
 Word = bytes | str | int
 LOAD_WINDOW = 8  # the number of commands that `Client.load` keeps in flight
@@ -29,12 +31,36 @@ class ReplyError(NotReadyError):
         self.text = text
 
 
+def read_value(stream: BinaryIO) -> Any:
+    """Returns the next reply or command. Raises ReplyError for an error, and NotReadyError at the stream's end."""
+    line = stream.readline()
+    if not line.endswith(b"\r\n"):
+        raise NotReadyError("the server closed the connection")
+    kind, text = line[:1], line[1:-2]
+    if kind == b":":
+        return int(text)
+    if kind == b"$":
+        return None if text == b"-1" else stream.read(int(text) + 2)[:-2]
+    if kind == b"*":
+        return None if text == b"-1" else [read_value(stream) for _ in range(int(text))]
+    if kind == b"+":
+        return text
+    if kind == b"-":
+        raise ReplyError(text.decode(errors="replace"))
+    raise NotReadyError(f"the server replied {line!r}")
+
+
 class Client:
     """One connection. An error reply raises ReplyError, which leaves any further replies of a pipeline unread."""
 
-    def __init__(self, port: int) -> None:
-        self._socket = socket.create_connection((HOST, port), timeout=120)
+    def __init__(
+        self, port: int, host: str = HOST, timeout: float = 120, ca: Path | None = None, name: str | None = None
+    ) -> None:
+        """With `ca`, the connection uses TLS, and the server's certificate must be valid for `name`."""
+        self._socket = socket.create_connection((host, port), timeout=timeout)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if ca is not None:
+            self._socket = ssl.create_default_context(cafile=ca).wrap_socket(self._socket, server_hostname=name)
         self._replies = self._socket.makefile("rb")
 
     def __enter__(self) -> Self:
@@ -58,7 +84,7 @@ class Client:
     def pipeline(self, commands: Sequence[bytes]) -> list[Any]:
         """Sends encoded commands together, and returns their replies."""
         self._socket.sendall(b"".join(commands))
-        return [self._read() for _ in commands]
+        return [read_value(self._replies) for _ in commands]
 
     def load(self, commands: Iterable[bytes]) -> None:
         """Sends encoded commands while the server runs the previous ones, and discards their replies."""
@@ -67,22 +93,7 @@ class Client:
             self._socket.sendall(command)
             in_flight += 1
             if in_flight == LOAD_WINDOW:
-                self._read()
+                read_value(self._replies)
                 in_flight -= 1
         for _ in range(in_flight):
-            self._read()
-
-    def _read(self) -> Any:
-        line = self._replies.readline()
-        kind, text = line[:1], line[1:-2]
-        if kind == b":":
-            return int(text)
-        if kind == b"$":
-            return None if text == b"-1" else self._replies.read(int(text) + 2)[:-2]
-        if kind == b"*":
-            return None if text == b"-1" else [self._read() for _ in range(int(text))]
-        if kind == b"+":
-            return text
-        if kind == b"-":
-            raise ReplyError(text.decode(errors="replace"))
-        raise NotReadyError(f"the server replied {line!r}" if line else "the server closed the connection")
+            read_value(self._replies)

@@ -1,8 +1,9 @@
-"""Collects the results of the cluster benchmark, and formats them as Markdown."""
+"""Collects the results of benchmarks and drills, and formats them as Markdown."""
 
 import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from statistics import median
 
 
 def progress(message: str) -> None:
@@ -52,3 +53,34 @@ class Report:
         if self.costs.rows:
             parts += ["CPU times are per request. The servers' time is the sum of all three.", self.costs.markdown()]
         return "\n\n".join(parts)
+
+
+@dataclass
+class Rounds:
+    """The rate and the server's CPU time per operation, for each round of one system."""
+
+    rates: list[float] = field(default_factory=list)
+    cpu_us: list[float] = field(default_factory=list)
+
+    def add(self, operations: int, seconds: float, cpu_seconds: float) -> None:
+        self.rates.append(operations / seconds)
+        self.cpu_us.append(cpu_seconds / operations * 1e6)
+
+    def rate(self) -> float:
+        return median(self.rates)
+
+    def cells(self) -> list[str]:
+        """Returns the median rate with its range, and the median CPU time."""
+        return [f"{kilo(self.rate())} ({kilo(min(self.rates))}-{kilo(max(self.rates))})", f"{median(self.cpu_us):.1f}"]
+
+
+def rounds_header(systems: list[str]) -> list[str]:
+    return [cell for system in systems for cell in (f"{system}, per second", "CPU, us")]
+
+
+def target_table() -> Table:
+    return Table(["measurement", "measured", "required", "goal", "meets"])
+
+
+def target_row(name: str, measured: float, target: Target) -> list[str]:
+    return [name, f"{measured:.2f}", f"{target.required:g}", f"{target.goal:g}", target.verdict(measured)]

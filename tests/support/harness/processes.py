@@ -1,11 +1,11 @@
-"""Starts, observes and stops the server processes of the cluster benchmark."""
+"""Finds free ports, and starts, observes and stops processes."""
 
 import os
 import random
 import socket
 import subprocess
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
@@ -13,7 +13,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 HOST = "127.0.0.1"
-# With this prefix, the kernel ends a child even if the benchmark itself is killed with SIGKILL.
+# With this prefix, the kernel ends a child even if the test or benchmark itself is killed with SIGKILL.
 END_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL"]
 STOP_SECONDS = 120
 
@@ -23,42 +23,62 @@ class BenchError(Exception):
 
 
 class NotReadyError(BenchError):
-    """A server is not yet in the state that the benchmark waits for."""
+    """A server is not yet in the state that the caller waits for."""
 
 
-def _free_ports() -> Iterator[int]:
-    # The ports are below Linux's range for outgoing connections, so none of those can take the port of a node
-    # while the node restarts.
-    for port in range(random.randrange(20000, 30000), 32768):
-        with socket.socket() as probe:
-            try:
-                probe.bind((HOST, port))
-            except OSError:
-                continue
-        yield port
+# These ports are below Linux's range for outgoing connections, so none of those can take the port of a server while
+# it restarts. They are above the ports that the stored clusters in tests/packages/released reserve.
+_untried_ports = random.SystemRandom().sample(range(22000, 32768), 10000)
 
 
-FREE_PORTS = _free_ports()
+def free_port() -> int:
+    """Returns an unused port of HOST that no earlier call has returned."""
+    while _untried_ports:
+        port = _untried_ports.pop()
+        with socket.socket() as probe, suppress(OSError):
+            probe.bind((HOST, port))
+            return port
+    raise BenchError(f"cannot find a free port on {HOST}")
 
 
-class Node:
-    """One server process. It can be killed and then started again with the same command."""
+def free_ports(count: int) -> list[int]:
+    return [free_port() for _ in range(count)]
 
-    def __init__(self, directory: Path, port: int, command: Sequence[str]) -> None:
-        self.directory = directory
-        self.port = port
-        self.address = f"{HOST}:{port}"
+
+def run_program(
+    command: Sequence[str], seconds: float, environment: Mapping[str, str] | None = None
+) -> subprocess.CompletedProcess[str]:
+    """Runs a command to its end, and returns its exit code and its output. Raises an error after `seconds`."""
+    try:
+        return subprocess.run(
+            [*END_WITH_PARENT, *command], env=environment, capture_output=True, text=True, check=False, timeout=seconds
+        )
+    except subprocess.TimeoutExpired as error:
+        raise BenchError(f"{' '.join(command)} did not finish within {seconds:g} s") from error
+
+
+class Process:
+    """A program that writes its output to `log`. It can be killed and then started again with the same command.
+
+    It ends with the thread that has started it.
+    """
+
+    def __init__(
+        self, command: Sequence[str], log: Path, environment: Mapping[str, str] | None = None, cwd: Path | None = None
+    ) -> None:
         self._command = [*END_WITH_PARENT, *command]
-        self._log = directory.with_suffix(".log")
+        self._log = log
+        self._environment = environment
+        self._cwd = cwd
         self._process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
-        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         # etcd would read variables such as ETCD_VERSION as options.
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
+        environment = self._environment or inherited
         with self._log.open("ab") as log:
             self._process = subprocess.Popen(
-                self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment
+                self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, cwd=self._cwd
             )
 
     def kill(self) -> None:
@@ -75,10 +95,10 @@ class Node:
             try:
                 code = self._process.wait(STOP_SECONDS)
             except subprocess.TimeoutExpired as error:
-                raise BenchError(f"{self.directory.name} still runs {STOP_SECONDS} s after SIGTERM") from error
+                raise BenchError(f"{self._log.stem} still runs {STOP_SECONDS} s after SIGTERM") from error
             self._process = None
             if code != 0:
-                raise BenchError(f"{self.directory.name} exited with code {code} after SIGTERM")
+                raise BenchError(f"{self._log.stem} exited with code {code} after SIGTERM")
 
     @property
     def is_started(self) -> bool:
@@ -92,16 +112,30 @@ class Node:
     def check(self) -> None:
         """Raises an error if the process has ended by itself."""
         if self._process is not None and self._process.poll() is not None:
-            raise BenchError(f"{self.directory.name} exited with code {self._process.returncode}")
+            raise BenchError(f"{self._log.stem} exited with code {self._process.returncode}")
 
     @property
     def pid(self) -> int:
         if self._process is None:
-            raise BenchError(f"{self.directory.name} is not running")
+            raise BenchError(f"{self._log.stem} is not running")
         return self._process.pid
 
     def log_tail(self) -> str:
         return "\n".join(self._log.read_text(errors="replace").splitlines()[-10:])
+
+
+class Node(Process):
+    """One server process with its data directory."""
+
+    def __init__(self, directory: Path, port: int, command: Sequence[str]) -> None:
+        super().__init__(command, directory.with_suffix(".log"))
+        self.directory = directory
+        self.port = port
+        self.address = f"{HOST}:{port}"
+
+    def start(self) -> None:
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        super().start()
 
     def cpu_seconds(self) -> float:
         """Returns the user and system time of all threads since the process started."""

@@ -1,31 +1,50 @@
-"""Sets up three nodes of BeachDB, etcd or Valkey on loopback, and finds their leader."""
+"""Runs a single server, or three nodes of BeachDB, etcd or Valkey, on loopback."""
 
 import http.client
 import json
-import socket
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
-from contextlib import closing
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
 
-from processes import FREE_PORTS, HOST, BenchError, Node, NotReadyError, await_result
+from harness.processes import HOST, BenchError, Node, NotReadyError, await_result, free_port
+from harness.resp import Client
 
 NODES = 3
+KVROCKS_OPTIONS = ("--rocksdb.write_options.sync", "yes", "--log-dir", "stdout")  # Kvrocks then syncs each write.
 
 
 def call(node: Node, *words: str) -> str | None:
     """Sends one RESP command over a new connection. Returns its string reply, or None for a null reply."""
-    with socket.create_connection((HOST, node.port), timeout=10) as connection, connection.makefile("rb") as replies:
-        connection.sendall((f"*{len(words)}\r\n" + "".join(f"${len(w)}\r\n{w}\r\n" for w in words)).encode())
-        line = replies.readline().decode().rstrip()
-        if line.startswith("+"):
-            return line[1:]
-        if line.startswith("$"):
-            return None if line == "$-1" else replies.read(int(line[1:])).decode()
-        raise NotReadyError(f"{node.directory.name} answered {words[0]} with {line!r}")
+    try:
+        with Client(node.port, timeout=10) as client:
+            reply: bytes | None = client.call(*words)
+    except NotReadyError as error:
+        raise NotReadyError(f"{words[0]} failed on {node.directory.name}: {error}") from error
+    return None if reply is None else reply.decode()
+
+
+def _print_log(node: Node) -> None:
+    print(f"The log of {node.directory.name} ends with:\n{node.log_tail()}", file=sys.stderr)
+
+
+@contextmanager
+def running_server(command: Sequence[str], directory: Path) -> Iterator[Node]:
+    """Runs beachd, Redis, Valkey or Kvrocks on a free port, for the duration of a `with` block."""
+    port = free_port()
+    node = Node(directory, port, [*command, "--dir", str(directory), "--bind", HOST, "--port", str(port)])
+    node.start()
+    try:
+        await_result(lambda: call(node, "PING"), [node])
+        yield node
+    except (BenchError, OSError):
+        _print_log(node)
+        raise
+    finally:
+        node.kill()
 
 
 class Cluster(ABC):
@@ -53,7 +72,7 @@ class Cluster(ABC):
             node.kill()
         if isinstance(error, BenchError):
             for node in self.nodes:
-                print(f"The log of {node.directory.name} ends with:\n{node.log_tail()}", file=sys.stderr)
+                _print_log(node)
 
     def leader(self) -> Node:
         """Waits until the cluster is complete and has a leader, and returns the leader."""
@@ -92,20 +111,21 @@ class BeachDb(Cluster):
 
     def add_node(self) -> Node:
         """Starts a node that joins the cluster, or that creates it if the node is the first."""
-        port, peer_port = next(FREE_PORTS), next(FREE_PORTS)
-        options = ["--bind", HOST, "--port", str(port), "--peer-port", str(peer_port), "--http-port", "off"]
-        if self.nodes:
-            options += ["--cluster", "join", "--cluster-peers", ",".join(self._peer_addresses)]
-        else:
-            options += ["--cluster", "init"]
+        peer_port = free_port()
+        role = ["join", "--cluster-peers", ",".join(self._peer_addresses)] if self.nodes else ["init"]
         self._peer_addresses.append(f"{HOST}:{peer_port}")
-        return self._start_node(port, "--dir", [*options, *self._options])
+        return self._start_beachd("--peer-port", str(peer_port), "--cluster", *role)
 
     def check_voters(self, node: Node) -> None:
         """Raises NotReadyError unless `node` reports that all started nodes are live voters."""
         status = self._status(node)
         if sum(member["voter"] and member["live"] for member in status["members"]) != len(self.nodes):
             raise NotReadyError(f"not all {len(self.nodes)} nodes are live voters: {json.dumps(status)}")
+
+    def _start_beachd(self, *options: str) -> Node:
+        port = free_port()
+        listeners = ["--bind", HOST, "--port", str(port), "--http-port", "off"]
+        return self._start_node(port, "--dir", [*listeners, *options, *self._options])
 
     def _start_nodes(self) -> None:
         for _ in range(NODES):
@@ -125,15 +145,37 @@ class BeachDb(Cluster):
         return status
 
 
+class Standalone(BeachDb):
+    """One beachd. A second instance with the same `directory` serves the same data."""
+
+    name = "standalone"
+
+    @classmethod
+    def data_directory(cls, directory: Path) -> Path:
+        return directory / f"{cls.name}-1"
+
+    def _start_nodes(self) -> None:
+        self._start_beachd()
+
+    def _find_leader(self) -> Node:
+        call(self.nodes[0], "PING")
+        return self.nodes[0]
+
+
+def make_system(system: str, program: str, directory: Path, options: Sequence[str]) -> Cluster:
+    """Returns a standalone server or a cluster of three nodes, which runs for the duration of a `with` block."""
+    return (Standalone if system == "standalone" else BeachDb)(program, directory, options)
+
+
 class Etcd(Cluster):
     name = "etcd"
     protocol = "etcd"
 
     def _start_nodes(self) -> None:
-        peer_urls = [f"http://{HOST}:{next(FREE_PORTS)}" for _ in range(NODES)]
+        peer_urls = [f"http://{HOST}:{free_port()}" for _ in range(NODES)]
         members = ",".join(f"node{i}={url}" for i, url in enumerate(peer_urls))
         for i, peer_url in enumerate(peer_urls):
-            port = next(FREE_PORTS)
+            port = free_port()
             url = f"http://{HOST}:{port}"
             options = ["--name", f"node{i}", "--initial-cluster", members, "--log-level", "warn"]
             options += ["--listen-client-urls", url, "--advertise-client-urls", url]
@@ -161,7 +203,7 @@ class Valkey(Cluster):
 
     def _start_nodes(self) -> None:
         for _ in range(NODES):
-            port = next(FREE_PORTS)
+            port = free_port()
             options = ["--bind", HOST, "--port", str(port), "--save", "", "--repl-diskless-sync-delay", "0"]
             options += ["--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"]
             if self.nodes:

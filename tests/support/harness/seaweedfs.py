@@ -3,16 +3,15 @@
 import contextlib
 import json
 import os
-import random
 import secrets
-import socket
 import subprocess
 import time
 import urllib.parse
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
-HOST = "127.0.0.1"
+from harness.processes import HOST, Process, free_ports
+
 REGION = "us-east-1"
 ROOT = Path(__file__).resolve().parents[3]
 WEED = Path(os.environ.get("WEED") or ROOT / "build/conda/seaweedfs/bin/weed")
@@ -21,18 +20,6 @@ START_SECONDS_MAX = 120
 ADMIN_KEY = "TESTADMIN"
 # Only recent versions have these options. They turn off further listeners, and make a missing bucket an error.
 RECENT_OPTIONS = {"s3.port.iceberg": "0", "s3.port.lance": "0", "s3.autoCreateBucket": "false"}
-
-
-def free_ports(count: int) -> list[int]:
-    """Returns unused ports below the range of outgoing connections, which could take a port during a restart."""
-    ports: list[int] = []
-    for port in random.SystemRandom().sample(range(20000, 32000), 1000):
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind((HOST, port))
-            ports.append(port)
-        if len(ports) == count:
-            return ports
-    raise RuntimeError(f"cannot find {count} free ports on {HOST}")
 
 
 def listening_addresses(pid: int) -> list[str]:
@@ -60,7 +47,7 @@ class SeaweedFS:
         self._ports = dict(zip(SERVICES, ports[::2], strict=True))
         self._grpc_ports = dict(zip(SERVICES, ports[1::2], strict=True))
         self.port = self._ports["s3"]
-        self._process: subprocess.Popen[bytes] | None = None
+        self._process: Process | None = None
         # The program looks for configuration files in its home, and for credentials in its environment.
         self._environment = {"HOME": str(self.directory), "PATH": os.environ["PATH"]}
         self.directory.mkdir(parents=True, exist_ok=True)
@@ -77,15 +64,9 @@ class SeaweedFS:
             for name, key, actions in users
         ]
         (self.directory / "identities.json").write_text(json.dumps({"identities": identities}))
-        with (self.directory / "log").open("ab") as log:
-            process = subprocess.Popen(
-                [str(WEED), "server", *self._options()],
-                cwd=self.directory,
-                env=self._environment,
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-            )
+        command = [str(WEED), "server", *self._options()]
+        process = Process(command, self.directory / "log", self._environment, cwd=self.directory)
+        process.start()
         self._process = process
         try:
             self._await_bucket(process)
@@ -100,7 +81,6 @@ class SeaweedFS:
         if self._process is None:
             return
         self._process.kill()
-        self._process.wait()
         self._process = None
         for service, port in self._grpc_ports.items():
             Path(f"/tmp/seaweedfs-{service}-grpc-{port}.sock").unlink(missing_ok=True)
@@ -144,7 +124,7 @@ class SeaweedFS:
         options |= {name: value for name, value in RECENT_OPTIONS.items() if f"-{name}" in known}
         return [f"-{name}={value}" for name, value in options.items()]
 
-    def _await_bucket(self, process: subprocess.Popen[bytes]) -> None:
+    def _await_bucket(self, process: Process) -> None:
         deadline = time.monotonic() + START_SECONDS_MAX
         probe = f"{self.bucket}/ready"
         while not (
@@ -154,7 +134,7 @@ class SeaweedFS:
             and self._request("PUT", probe, "ready") == 200
             and self._request("DELETE", probe) == 204
         ):
-            if process.poll() is not None or time.monotonic() > deadline:
+            if process.has_exited or time.monotonic() > deadline:
                 raise RuntimeError(f"SeaweedFS has not started: see {self.directory}/log")
             time.sleep(0.2)
 

@@ -12,7 +12,8 @@ import time
 import urllib.parse
 from collections import Counter
 
-HOST = "127.0.0.1"
+from harness.processes import HOST
+
 # These faults answer in place of the store, with a status and an error code of S3.
 ERRORS = {
     "slow-down": (503, "SlowDown"),
