@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/strings.h"
+#include "base/utc_time.h"
 #include "io/posix_error.h"
 #include "io/private_descriptors.h"
 
@@ -17,15 +18,6 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kHolderMax = 512;  // maximum number of bytes read from the lock file
-
-std::string Iso8601Now() {
-  const time_t now = ::time(nullptr);
-  struct tm utc {};
-  ::gmtime_r(&now, &utc);
-  char text[sizeof "2026-01-02T03:04:05Z"];
-  const std::size_t size = ::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
-  return std::string(text, size);
-}
 
 std::string HostName() {
   char name[256] = {};
@@ -37,7 +29,8 @@ std::string HostName() {
 // 2026-01-02T03:04:05Z".
 std::string WhoWeAre() {
   return "pid " + std::to_string(::getpid()) + " (" + ::program_invocation_short_name + ") on " +
-         HostName() + " since " + Iso8601Now() + "\n";
+         HostName() + " since " +
+         FormatUtc("%FT%TZ", static_cast<std::uint64_t>(::time(nullptr)) * 1000) + "\n";
 }
 
 // Returns the first line of the lock file for use in an error message. The line is escaped and

@@ -10,11 +10,11 @@
 #include <string>
 #include <utility>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "base/json_object.h"
 #include "base/mutex.h"
+#include "base/utc_time.h"
 #include "io/blocking_write.h"
 #include "io/clock.h"
 #include "io/posix_error.h"
@@ -26,9 +26,7 @@ namespace {
 std::string FormatLogLine(LogLevel level, std::string_view message, bool json) {
   constexpr const char* kLevels[] = {"debug", "info", "warning", "error"};
   const char* name = kLevels[static_cast<int>(level)];
-  const std::uint64_t ms = SystemClock().WallMicros() / 1000;
-  const std::string time =
-      fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(static_cast<std::time_t>(ms / 1000)), ms % 1000);
+  const std::string time = TimeText(SystemClock().WallMicros() / 1000);
   if (!json) return fmt::format("{} {} {}\n", time, name, Readable(message));
   return JsonObject().Add("time", time).Add("level", name).Add("message", message).Text() + "\n";
 }

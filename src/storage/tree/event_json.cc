@@ -1,10 +1,10 @@
 // Formats events as the JSON lines of EVENTS.log, which docs/internals/formats/events.md specifies.
 #include <array>
-#include <ctime>
 
 #include <fmt/format.h>
 
 #include "base/json_object.h"
+#include "base/utc_time.h"
 #include "beachdb/events.h"
 
 namespace beachdb {
@@ -15,13 +15,8 @@ constexpr std::array<std::string_view, 14> kEventNames = {
     "log",    "stall", "failure",  "repair", "read_only",  "close", "collection"};
 
 // Returns the time in UTC, in the form "2026-11-30T10:34:00.000123Z".
-std::string TimeText(std::uint64_t wall_micros) {
-  const auto seconds = static_cast<std::time_t>(wall_micros / 1'000'000);
-  std::tm utc{};
-  ::gmtime_r(&seconds, &utc);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}Z", utc.tm_year + 1900,
-                     utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
-                     wall_micros % 1'000'000);
+std::string EventTimeText(std::uint64_t wall_micros) {
+  return fmt::format("{}.{:06}Z", FormatUtc("%FT%T", wall_micros / 1000), wall_micros % 1'000'000);
 }
 
 }  // namespace
@@ -33,7 +28,7 @@ std::string_view EventKindName(EventKind kind) {
 
 std::string Event::ToJson() const {
   JsonObject json;
-  json.Add("time", TimeText(wall_micros)).Add("event", EventKindName(kind));
+  json.Add("time", EventTimeText(wall_micros)).Add("event", EventKindName(kind));
   const auto number = [&json](const char* name, std::uint64_t value) {
     if (value != 0) json.Add(name, value);
   };

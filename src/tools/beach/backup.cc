@@ -2,12 +2,10 @@
 
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -15,6 +13,7 @@
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "file_views/event_file.h"
 #include "io/environment.h"
 #include "text/encodings.h"
@@ -35,11 +34,6 @@ BackupOptions OptionsWith(Progress& progress) {
     progress.Show(done.bytes >> 20, done.bytes, done.bytes_all);
   };
   return options;
-}
-
-std::string TimeOf(std::uint64_t micros) {
-  return fmt::format("{:%Y-%m-%d %H:%M:%S}",
-                     fmt::gmtime(static_cast<std::time_t>(micros / 1'000'000)));
 }
 
 std::string IdsOf(const std::vector<std::uint64_t>& ids) {
@@ -121,8 +115,9 @@ Outcome ListBackups(const Common& common, const BackupArguments& arguments, Cons
                                 "files", "size", "new", "seqno"));
   for (const BackupInfo& info : list.backups) {
     console.WriteLine(fmt::format("{:>6}  {:<19}  {:>7}  {:>10}  {:>10}  {:>12}", info.id,
-                                  TimeOf(info.created_micros), info.files, FormatBytes(info.bytes),
-                                  FormatBytes(info.new_bytes), info.last_seqno));
+                                  FormatUtc("%F %T", info.created_micros / 1000), info.files,
+                                  FormatBytes(info.bytes), FormatBytes(info.new_bytes),
+                                  info.last_seqno));
   }
   PrintProblems(list.problems, console);
   return code;

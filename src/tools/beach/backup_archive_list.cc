@@ -16,10 +16,10 @@
 #include "archive/restore/shard_events.h"
 #include "archive/restore/shard_tree.h"
 #include "archive/restore/time_search.h"
-#include "archive/restore/time_text.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
@@ -33,7 +33,7 @@ bool IsLogOfBackups(const archive::LogSurvey& log) {
 
 // Adds a time as text, which --at accepts, and as milliseconds.
 JsonObject& AddTimeFields(JsonObject& json, const std::string& name, std::uint64_t time_ms) {
-  return json.Add(name, archive::TimeText(time_ms)).Add(name + "_ms", time_ms);
+  return json.Add(name, TimeText(time_ms)).Add(name + "_ms", time_ms);
 }
 
 template <typename Item, typename Fill>
@@ -108,18 +108,18 @@ std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::Timelin
 void PrintArchiveRanges(const archive::LogSurvey& log, Console& console) {
   for (std::size_t i = 0; i < log.ranges.size(); ++i) {
     const archive::RestorableRange& range = log.ranges[i];
-    console.WriteLine(fmt::format("  restorable  {} to {}", archive::TimeText(range.from_ms),
-                                  archive::TimeText(range.to_ms)));
+    console.WriteLine(
+        fmt::format("  restorable  {} to {}", TimeText(range.from_ms), TimeText(range.to_ms)));
     if (!range.gap) continue;
     const bool has_next = i + 1 < log.ranges.size();
     console.WriteLine(
-        fmt::format("  gap         {} to {}", archive::TimeText(range.to_ms),
-                    has_next ? archive::TimeText(log.ranges[i + 1].from_ms) : "the next base"));
+        fmt::format("  gap         {} to {}", TimeText(range.to_ms),
+                    has_next ? TimeText(log.ranges[i + 1].from_ms) : "the next base"));
   }
   for (const archive::ClockStep& step : log.steps) {
-    console.WriteLine(fmt::format("  clock step  {} {} to {}", archive::TimeText(step.from_ms),
+    console.WriteLine(fmt::format("  clock step  {} {} to {}", TimeText(step.from_ms),
                                   step.to_ms < step.from_ms ? "back" : "forward",
-                                  archive::TimeText(step.to_ms)));
+                                  TimeText(step.to_ms)));
   }
 }
 
@@ -130,13 +130,13 @@ void PrintArchiveBases(const archive::LogSurvey& log, Console& console) {
   for (const archive::BaseSummary& base : log.bases) {
     if (base.is_inherited) {
       console.WriteLine(fmt::format("  {:>6}  {:<24}  the last state of shard {}", base.number,
-                                    archive::TimeText(base.time_ms),
+                                    TimeText(base.time_ms),
                                     cluster::ParentOf(log.description.id.log)));
       continue;
     }
     console.WriteLine(fmt::format(
-        "  {:>6}  {:<24}  {:>7}  {:>10}  {:>10}{}", base.number, archive::TimeText(base.time_ms),
-        base.files, FormatBytes(base.bytes), FormatBytes(base.new_bytes),
+        "  {:>6}  {:<24}  {:>7}  {:>10}  {:>10}{}", base.number, TimeText(base.time_ms), base.files,
+        FormatBytes(base.bytes), FormatBytes(base.new_bytes),
         base.sharded ? fmt::format("  in {} shards", base.sharded->shards.size()) : ""));
   }
 }
@@ -148,7 +148,7 @@ void PrintArchiveEvents(const archive::TimelineEvents& list, Console& console) {
   for (const archive::TimelineEvent& event : list.events) {
     console.WriteLine(fmt::format(
         "  {:<12}  {:<24}  {}{}", archive::EventKindText(event.first),
-        archive::TimeText(event.first.time_ms),
+        TimeText(event.first.time_ms),
         event.first.keys > 0 ? fmt::format("(at least {}) ", Counted(event.first.keys, "key")) : "",
         event.before ? "--at " + archive::MomentText(*event.before) : "not restorable"));
   }
@@ -161,7 +161,7 @@ void PrintArchiveLog(const archive::LogSurvey& log, const archive::TimelineEvent
                                 archive::TimelineText(description.id.timeline), description.id.log,
                                 archive::SourceKindName(description.source),
                                 description.database.empty() ? "unknown" : description.database,
-                                archive::TimeText(description.created_ms)));
+                                TimeText(description.created_ms)));
   if (log.bases.empty()) {
     console.WriteLine("  there is no base, so nothing can be restored");
   } else {
@@ -227,7 +227,7 @@ Outcome ListPositions(const Common& common, const std::string& at, const Surveye
   if (quoted.empty()) {
     return Error(Code::kInvalidArgument,
                  fmt::format("no position fits {}: omit --at to see the times that can be restored",
-                             archive::TimeText(*time_ms)));
+                             TimeText(*time_ms)));
   }
   if (common.json) console.WriteLine(JsonObject().Raw("positions", JsonArray(quoted)).Text());
   return kExitDone;

@@ -7,10 +7,10 @@
 #include <fmt/ranges.h>
 
 #include "archive/restore/part_directory.h"
-#include "archive/restore/time_text.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
@@ -24,16 +24,16 @@ std::string RestoredText(const SurveyedArchive& opened, const BackupArguments& a
   const std::string& directory = arguments.directory;
   if (plan.survey.description.source == archive::SourceKind::kBackups) {
     return fmt::format("restored backup {}, made at {}, to {}", plan.base.number,
-                       archive::TimeText(report.time_ms), Readable(directory));
+                       TimeText(report.time_ms), Readable(directory));
   }
   std::string text =
       fmt::format("restored timeline {} as of {} to {}: base {} and {}, {}",
                   archive::TimelineText(plan.survey.description.id.timeline),
-                  archive::TimeText(report.time_ms), Readable(directory), plan.base.number,
+                  TimeText(report.time_ms), Readable(directory), plan.base.number,
                   Counted(report.batches, "later commit"), FormatBytes(report.bytes));
   if (plan.until_ms && *plan.until_ms > plan.range.to_ms) {
     const auto ends_later = [&](const auto& log) { return log.end_ms() > plan.range.to_ms; };
-    const std::string end = archive::TimeText(plan.range.to_ms);
+    const std::string end = TimeText(plan.range.to_ms);
     // With --timeline, the other timelines have not been surveyed.
     text += arguments.timeline || std::any_of(opened.logs.begin(), opened.logs.end(), ends_later)
                 ? "\nthis timeline ends at " + end
@@ -50,7 +50,7 @@ Status CheckPlanIsComplete(const archive::TimelinePlan& plan) {
     if (!one.replays || !one.range.gap || one.until_ms || one.until_position) continue;
     losses.push_back(fmt::format("the archive lacks the writes{} after {}, because of a gap",
                                  plan.is_sharded() ? fmt::format(" of shard {}", shard) : "",
-                                 archive::TimeText(one.survey.EndOf(one.range))));
+                                 TimeText(one.survey.EndOf(one.range))));
   }
   if (losses.empty()) return OkStatus();
   return Error(Code::kInvalidArgument,
@@ -82,7 +82,7 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
   }
   const std::string warnings_json = SayWarnings(warnings);
   const std::string timeline = archive::TimelineText(plan.timeline);
-  const std::string time = archive::TimeText(total.time_ms);
+  const std::string time = TimeText(total.time_ms);
   const std::string cluster_id = cluster::IdText(report.node.cluster);
   const archive::PartChoice& part = arguments.part;
   if (common.json) {
@@ -114,7 +114,7 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
       time, Readable(arguments.directory), Counted(report.node.shards.size(), "shard"),
       fmt::join(report.node.shards, ", "), FormatBytes(total.bytes)));
   if (!plan.backup && request.time_ms && total.time_ms > plan.end_ms)
-    console.WriteLine("this timeline ends at " + archive::TimeText(plan.end_ms));
+    console.WriteLine("this timeline ends at " + TimeText(plan.end_ms));
   if (part.number == 1 && part.count > 1) {
     console.WriteLine(fmt::format(
         "restore each other part K on its own node with:\n"
@@ -143,9 +143,8 @@ Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, C
   }
   const archive::RestorePlan& plan = whole.shards.at(cluster::kRootShard);
   const auto restore = [&] {
-    StageProgress progress(console, request.time_ms
-                                        ? "restoring " + archive::TimeText(*request.time_ms)
-                                        : "restoring");
+    StageProgress progress(
+        console, request.time_ms ? "restoring " + TimeText(*request.time_ms) : "restoring");
     return archive::RestoreFromArchive(*opened.store, plan, arguments.directory,
                                        RestoreOptionsOf(arguments, progress));
   };
@@ -163,7 +162,7 @@ Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, C
                         .Add("id", plan.base.number)
                         .Bytes("directory", arguments.directory)
                         .Add("timeline", archive::TimelineText(plan.survey.description.id.timeline))
-                        .Add("time", archive::TimeText(report.time_ms))
+                        .Add("time", TimeText(report.time_ms))
                         .Add("time_ms", report.time_ms)
                         .Add("end_ms", plan.survey.end_ms())
                         .Add("position", report.position)

@@ -5,11 +5,11 @@
 
 #include <fmt/format.h>
 
-#include "archive/restore/time_text.h"
 #include "archive/restore/verify.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "format/file_names.h"
 #include "io/environment.h"
 #include "service/search/check_indexes.h"
@@ -56,7 +56,7 @@ std::string ArchiveCheckJson(const archive::ArchiveCheckReport& report,
                            .Add("timeline", archive::TimelineText(trial.log.timeline))
                            .Add("log", trial.log.log)
                            .Add("id", trial.base)
-                           .Add("time", archive::TimeText(trial.time_ms))
+                           .Add("time", TimeText(trial.time_ms))
                            .Add("time_ms", trial.time_ms)
                            .Add("entries", trial.entries)
                            .Text());
@@ -94,15 +94,15 @@ void PrintArchiveCheck(const archive::ArchiveCheckReport& report, Console& conso
     if (const std::optional<archive::TimeSpan>& span = problem.affects;
         span && problem.kind == archive::ArchiveProblem::Kind::kDamaged) {
       const bool has_end = span->to_ms != archive::TimeSpan::kNoEnd;
-      line += fmt::format("; it affects restores from {} to {}", archive::TimeText(span->from_ms),
-                          has_end ? archive::TimeText(span->to_ms) : "the latest state");
+      line += fmt::format("; it affects restores from {} to {}", TimeText(span->from_ms),
+                          has_end ? TimeText(span->to_ms) : "the latest state");
     }
     console.WriteLine(ForTerminal(line));
   }
   for (const archive::TrialRestore& trial : report.restores) {
-    console.WriteLine(fmt::format(
-        "restored and verified {} as of {}: {}", archive::TimelineAndShardText(trial.log),
-        archive::TimeText(trial.time_ms), Counted(trial.entries, "entry")));
+    console.WriteLine(fmt::format("restored and verified {} as of {}: {}",
+                                  archive::TimelineAndShardText(trial.log), TimeText(trial.time_ms),
+                                  Counted(trial.entries, "entry")));
   }
   for (const std::string& remedy : report.remedies) console.WriteLine("remedy: " + remedy);
   std::string summary =

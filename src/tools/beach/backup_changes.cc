@@ -9,8 +9,8 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "archive/restore/time_text.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "history/change_summary.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
@@ -50,8 +50,8 @@ std::string ChangeRowsJson(const std::vector<history::ChangeRow>& rows) {
   std::vector<std::string> objects;
   for (const history::ChangeRow& row : rows) {
     JsonObject json;
-    json.Add("from", archive::TimeText(row.first_ms - 1))
-        .Add("to", archive::TimeText(row.last_ms))
+    json.Add("from", TimeText(row.first_ms - 1))
+        .Add("to", TimeText(row.last_ms))
         .Add("database", row.database)
         .Bytes("match", history::PatternText(row.pattern));
     objects.push_back(AddChangeCounts(json, row).Text());
@@ -64,7 +64,7 @@ std::string KeyChangesJson(const std::vector<history::KeyChange>& changes) {
   objects.reserve(changes.size());
   for (const history::KeyChange& change : changes) {
     objects.push_back(JsonObject()
-                          .Add("time", archive::TimeText(change.time_ms))
+                          .Add("time", TimeText(change.time_ms))
                           .Add("position", archive::PositionText(change.position))
                           .Add("action", history::NameOf(change.effect))
                           .Add("database", change.database)
@@ -100,7 +100,7 @@ class ChangesReport {
     } else {
       json.Add("step_ms", summary_.step_ms).Raw("rows", ChangeRowsJson(summary_.rows));
     }
-    json.Raw("continue_from", continue_ms_ ? JsonText(archive::TimeText(*continue_ms_)) : "null");
+    json.Raw("continue_from", continue_ms_ ? JsonText(TimeText(*continue_ms_)) : "null");
     if (summary_.bounds) {
       json.Add("from", undo_.from).Add("to", undo_.to).Bytes("undo", UndoCommand(undo_));
     } else {
@@ -120,7 +120,7 @@ class ChangesReport {
       // A time cannot divide the changes of one millisecond.
       const bool advances = !lists_ || *continue_ms_ >= summary_.total.first_ms;
       console_.WriteLine("to see the later rows, raise --limit" +
-                         (advances ? ", or use --from " + archive::TimeText(*continue_ms_) : ""));
+                         (advances ? ", or use --from " + TimeText(*continue_ms_) : ""));
     }
     const std::size_t shown = std::min(summary_.prefixes.size(), kShownPrefixesMax);
     console_.WriteLine("\nthe whole interval:");
@@ -144,8 +144,7 @@ class ChangesReport {
     console_.WriteLine(
         fmt::format(kRow, "from", "to", "created", "changed", "deleted", "db", "match"));
     for (const history::ChangeRow& row : rows) {
-      console_.WriteLine(fmt::format(kRow, archive::TimeText(row.first_ms - 1),
-                                     archive::TimeText(row.last_ms),
+      console_.WriteLine(fmt::format(kRow, TimeText(row.first_ms - 1), TimeText(row.last_ms),
                                      Grouped(row.count(history::Effect::kCreated)),
                                      Grouped(row.count(history::Effect::kChanged)),
                                      Grouped(row.count(history::Effect::kDeleted)), row.database,
@@ -157,9 +156,9 @@ class ChangesReport {
     constexpr std::string_view kRow = "{:<24}  {:<30}  {:<7}  {:>2}  {}";
     console_.WriteLine(fmt::format(kRow, "time", "position", "action", "db", "key"));
     for (const history::KeyChange& change : summary_.changes) {
-      console_.WriteLine(fmt::format(
-          kRow, archive::TimeText(change.time_ms), archive::PositionText(change.position),
-          history::NameOf(change.effect), change.database, Readable(change.key)));
+      console_.WriteLine(
+          fmt::format(kRow, TimeText(change.time_ms), archive::PositionText(change.position),
+                      history::NameOf(change.effect), change.database, Readable(change.key)));
     }
   }
 

@@ -8,8 +8,8 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "archive/restore/time_text.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "history/key_history.h"
 #include "text/encodings.h"
 #include "tools/beach/backup_commands.h"
@@ -36,7 +36,7 @@ std::string KeyWritesJson(const history::KeyHistory& found, const history::Comma
   writes.reserve(found.writes.size());
   for (const history::KeyWrite& write : found.writes) {
     writes.push_back(JsonObject()
-                         .Add("time", archive::TimeText(write.time_ms))
+                         .Add("time", TimeText(write.time_ms))
                          .Add("time_ms", write.time_ms)
                          .Add("before", write.before)
                          .Add("position", write.position)
@@ -62,7 +62,7 @@ void PrintKeyWrites(const history::KeyHistory& found, const history::CommandPart
   row("earlier", {0, "", found.writes.front().before, "", "", found.initial});
   const history::KeyWrite* last = nullptr;
   for (const history::KeyWrite& write : found.writes) {
-    row(archive::TimeText(write.time_ms), write);
+    row(TimeText(write.time_ms), write);
     if (write.action != "expired" && write.action != "swept") last = &write;
   }
   if (last == nullptr) return;

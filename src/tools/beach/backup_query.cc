@@ -5,8 +5,8 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "archive/restore/time_text.h"
 #include "base/strings.h"
+#include "base/utc_time.h"
 #include "service/keyspace.h"
 #include "tools/beach/interruption.h"
 
@@ -74,8 +74,8 @@ std::string UndoCommand(const history::CommandParts& parts) {
 
 std::string CoverageText(const history::Coverage& coverage) {
   return fmt::format("read timeline {} from {} to {}, and downloaded {}",
-                     archive::TimelineText(coverage.timeline), archive::TimeText(coverage.from_ms),
-                     archive::TimeText(coverage.to_ms), FormatBytes(coverage.bytes));
+                     archive::TimelineText(coverage.timeline), TimeText(coverage.from_ms),
+                     TimeText(coverage.to_ms), FormatBytes(coverage.bytes));
 }
 
 JsonObject ReportCoverage(const history::Coverage& coverage) {

@@ -12,7 +12,7 @@
 #include "archive/names.h"
 #include "archive/restore/model_test_util.h"
 #include "archive/restore/restore_target.h"
-#include "archive/restore/time_text.h"
+#include "base/utc_time.h"
 #include "objects/open_store.h"
 #include "sim/fault_environment.h"
 #include "tests/support/test_world.h"
@@ -61,7 +61,7 @@ class BeachArchiveTest : public testing::Test {
 TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestored) {
   model.Commit(10);
   const archive::ModelState before = model.state();
-  const std::string time = archive::TimeText(model.now_ms());
+  const std::string time = TimeText(model.now_ms());
   model.FlushAll();
   model.Commit(1);
   model.Upload();
@@ -80,7 +80,7 @@ TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestore
   ExpectRefusal(2, "already holds a database", "restore", {target});
   std::filesystem::remove_all(target);
   EXPECT_THAT(Backup("restore", {target, "--at", "now"}).out,
-              HasSubstr("the archive ends at " + archive::TimeText(model.now_ms())));
+              HasSubstr("the archive ends at " + TimeText(model.now_ms())));
   EXPECT_TRUE(TargetHolds(model.state()));
 }
 
@@ -115,7 +115,7 @@ TEST_F(BeachArchiveTest, ChangesAndHistoryLeadToTheMomentBeforeAFlush) {
   model.Commit(10);
   model.CommitLastingKey();
   const archive::ModelState before = model.state();
-  const std::string from = archive::TimeText(model.now_ms());
+  const std::string from = TimeText(model.now_ms());
   model.FlushAll();
   model.Upload();
   const nlohmann::json found = JsonOf("changes", {"--from", from, "--match", "\\x6b*", "--list"});
@@ -212,9 +212,9 @@ TEST_F(BeachArchiveTest, TheEndOfATimelineIsNotCalledTheEndOfTheArchive) {
   model.Upload();
   const archive::ModelLog next(SystemEnvironment(), *store, folder.Path("next"), {0xb2, 0},
                                archive::SourceKind::kServer, model.now_ms() + 2000);
-  const std::string at = archive::TimeText(model.now_ms() + 1000);
+  const std::string at = TimeText(model.now_ms() + 1000);
   EXPECT_THAT(Backup("restore", {target, "--at", at, "--timeline", "00000000000000a1"}).out,
-              HasSubstr("this timeline ends at " + archive::TimeText(model.now_ms())));
+              HasSubstr("this timeline ends at " + TimeText(model.now_ms())));
 }
 
 TEST_F(BeachArchiveTest, BadInputIsRefusedWithItsRemedy) {

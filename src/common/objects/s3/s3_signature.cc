@@ -2,7 +2,6 @@
 
 #include <array>
 #include <cstddef>
-#include <ctime>
 #include <map>
 #include <string>
 
@@ -11,6 +10,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "objects/ascii.h"
 #include "objects/http/url.h"
 
@@ -55,14 +55,6 @@ Result<std::string> HmacOf(const std::string& key, std::string_view text) {
   return std::string(mac.begin(), mac.end());
 }
 
-std::string SignatureTime(std::uint64_t seconds) {
-  const auto time = static_cast<std::time_t>(seconds);
-  std::tm parts{};
-  ::gmtime_r(&time, &parts);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts)};
-}
-
 // A proxy may drop the scheme's default port from the header Host, so it is not sent.
 std::string_view HostHeaderOf(std::string_view url) {
   std::string_view origin = OriginOf(url);
@@ -101,7 +93,7 @@ CanonicalRequest Canonicalize(const HttpRequest& request, std::string_view paylo
 Result<HttpRequest> SignRequest(HttpRequest request, Dialect dialect, std::string_view region,
                                 const AwsCredentials& credentials, std::uint64_t now_seconds) {
   const SignatureNames& names = dialect == Dialect::kGoogle ? kGoogleNames : kAmazonNames;
-  const std::string time = SignatureTime(now_seconds);
+  const std::string time = FormatUtc("%Y%m%dT%H%M%SZ", now_seconds * 1000);
   const std::string_view payload = request.method == "PUT" ? "UNSIGNED-PAYLOAD" : kHashOfNoBody;
   request.headers.push_back(fmt::format("Host: {}", HostHeaderOf(request.url)));
   request.headers.push_back(fmt::format("{}-content-sha256: {}", names.header_prefix, payload));

@@ -9,8 +9,8 @@
 #include <fmt/format.h>
 
 #include "archive/restore/request_window.h"
-#include "archive/restore/time_text.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive {
 namespace {

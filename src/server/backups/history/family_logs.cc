@@ -5,9 +5,9 @@
 #include <fmt/format.h>
 
 #include "archive/restore/segment_chain.h"
-#include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "kv/batch_format.h"
 #include "server_base/clock_records.h"
 
@@ -98,16 +98,15 @@ class SpanReader {
       return GapInInterval(begin_ms);
     }
     if (family_.to_ms) return OkStatus();
-    return reading_.NoteIncomplete(
-        fmt::format("the writes after {} are unknown, because the archive has a gap",
-                    archive::TimeText(begin_ms)));
+    return reading_.NoteIncomplete(fmt::format(
+        "the writes after {} are unknown, because the archive has a gap", TimeText(begin_ms)));
   }
 
   Error Damaged(std::string_view message) const {
     return {Code::kCorruption,
             fmt::format("{}; choose an interval that ends before {} or starts after the next "
                         "base, and run beach backup verify to find all damage",
-                        message, archive::TimeText(ends_.to.time_ms))};
+                        message, TimeText(ends_.to.time_ms))};
   }
 
   Reading& reading_;

@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 
 #include "archive/restore/shard_tree.h"
-#include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 
 namespace beachdb::history {
 namespace {
@@ -119,7 +119,7 @@ Error GapInInterval(std::uint64_t begin_ms) {
   return {Code::kInvalidArgument,
           fmt::format("the archive has a gap after {}, and lacks the writes in it: choose --from "
                       "and --to on one side of the gap, which beach backup list shows",
-                      archive::TimeText(begin_ms))};
+                      TimeText(begin_ms))};
 }
 
 Result<IntervalPlan> PlanInterval(Reading& reading, const Interval& interval,

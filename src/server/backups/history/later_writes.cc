@@ -9,9 +9,9 @@
 
 #include "archive/restore/segment_chain.h"
 #include "archive/restore/time_search.h"
-#include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "history/catalog_replay.h"
 #include "history/effect.h"
 #include "history/interval_plan.h"
@@ -127,7 +127,7 @@ Status LaterWrites::NoteGap(const archive::SegmentHeader& gap, const Cursor& cur
   const std::string text = fmt::format(
       "the archive has a gap that ends at {}, so a key that was written and changed back in that "
       "gap looks untouched",
-      archive::TimeText(gap.last_time_ms));
+      TimeText(gap.last_time_ms));
   // A recovery that has filled the disk leaves such a gap, and must be able to finish.
   if (!cursor.recovery_ms || *cursor.recovery_ms + kPauseOfRecoveryMsMax < gap.previous_time_ms)
     return reading_.NoteIncomplete(text);

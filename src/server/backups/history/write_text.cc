@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "archive/restore/time_text.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "kv/batch_format.h"
 #include "text/numbers.h"
 #include "types/transfer/chunk.h"
@@ -155,7 +155,7 @@ Result<std::string> RecordText(const types::Record& record, std::int64_t lead_ms
   if (record.expires_at_ms == 0) return text;
   const std::uint64_t time_ms = record.expires_at_ms - static_cast<std::uint64_t>(lead_ms);
   return text + ", expires " +
-         (time_ms <= kEndOfYear9999Ms ? archive::TimeText(time_ms) : "after the year 9999");
+         (time_ms <= kEndOfYear9999Ms ? TimeText(time_ms) : "after the year 9999");
 }
 
 Result<std::string> ElementsText(types::Records& records, const types::Record* before,

@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
-#include <ctime>
 #include <utility>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "base/json_object.h"
 #include "base/strings.h"
+#include "base/utc_time.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -23,13 +22,6 @@ std::uint64_t ArchiveLagMs(const Shard& shard, const ArchiveStatus& status) {
   const std::uint64_t now_ms = shard.service.clock.WallMicros() / 1000;
   // A lag of 0 would say that the write is archived.
   return now_ms > status.oldest_unarchived_ms ? now_ms - status.oldest_unarchived_ms : 1;
-}
-
-std::string ArchiveTimeText(std::uint64_t time_ms) {
-  // The times come from the store, and the formatting throws an exception for an absurd one.
-  constexpr std::uint64_t kSecondsMax = 253'402'300'799;  // the end of the year 9999
-  const auto seconds = static_cast<std::time_t>(std::min(time_ms / 1000, kSecondsMax));
-  return fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(seconds), time_ms % 1000);
 }
 
 std::string ArchiveTimelineText(const ArchiveStatus& status) {
@@ -120,8 +112,8 @@ std::string WithArchiveText(const Shard& shard, std::string text) {
   const std::string range =
       status.restorable_from_ms == 0
           ? "no restorable time is known"
-          : fmt::format("restorable from {} to {}", ArchiveTimeText(status.restorable_from_ms),
-                        ArchiveTimeText(status.restorable_to_ms));
+          : fmt::format("restorable from {} to {}", TimeText(status.restorable_from_ms),
+                        TimeText(status.restorable_to_ms));
   if (!text.ends_with('\n')) text += '\n';
   text += fmt::format("archive: {}, timeline {}, {}, lag {:.1f} s{}\n",
                       EscapeBytes(status.url, kArchiveTextBytesMax), ArchiveTimelineText(status),

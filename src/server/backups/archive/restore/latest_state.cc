@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive {
 namespace {

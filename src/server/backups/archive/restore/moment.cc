@@ -10,6 +10,7 @@
 #include "archive/text_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive {
 namespace {

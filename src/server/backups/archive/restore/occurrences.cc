@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "archive/restore/time_text.h"
 #include "base/check.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive {
 namespace {

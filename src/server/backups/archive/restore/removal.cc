@@ -14,10 +14,10 @@
 #include "archive/restore/request_window.h"
 #include "archive/restore/restore_plan.h"
 #include "archive/restore/shard_tree.h"
-#include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
 #include "base/check.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive {
 namespace {

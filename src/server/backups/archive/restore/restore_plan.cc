@@ -11,10 +11,10 @@
 
 #include "archive/listed_ranges.h"
 #include "archive/restore/latest_state.h"
-#include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
 #include "base/check.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive {
 namespace {

@@ -14,6 +14,7 @@
 
 #include "archive/restore/time_text.h"
 #include "archive/restore/timeline_plan.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive::restore_plan_test {
 namespace {

@@ -14,6 +14,7 @@
 #include "archive/text_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive {
 namespace {
@@ -209,14 +210,6 @@ Status CheckLocalTimeIsUtc(std::string_view text, std::int64_t ms) {
 }
 
 }  // namespace
-
-std::string TimeText(std::uint64_t ms) {
-  const auto seconds = static_cast<time_t>(ms / 1000);
-  tm utc = {};
-  gmtime_r(&seconds, &utc);  // It cannot fail, because the year fits into an int.
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", utc.tm_year + 1900,
-                     utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec, ms % 1000);
-}
 
 Result<std::uint64_t> ParseTimeText(std::string_view text) {
   std::string lower(text);

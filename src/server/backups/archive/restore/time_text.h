@@ -1,17 +1,15 @@
-// Formats and parses the times that the commands of an archive show and accept. Times are
-// milliseconds since 1970.
+// Parses the times that the commands of an archive accept. Times are milliseconds since 1970.
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <string_view>
 
+#include "base/utc_time.h"
 #include "beachdb/result.h"
 
 namespace beachdb::archive {
 
-// Returns the time in UTC, such as "2026-01-01T09:30:00.250Z".
-std::string TimeText(std::uint64_t ms);
+using beachdb::TimeText;
 
 // Parses a date with a time of day, as ISO 8601, RFC 2822, date, Git and common logs write it, or
 // "@" and the seconds since 1970. A fraction is rounded down to milliseconds. Returns

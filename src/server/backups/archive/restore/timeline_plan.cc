@@ -7,10 +7,10 @@
 #include <fmt/format.h>
 
 #include "archive/restore/shard_tree.h"
-#include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
 #include "base/hash.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 
 namespace beachdb::archive {
 namespace {
