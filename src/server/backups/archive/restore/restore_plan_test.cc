@@ -189,7 +189,6 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
   EXPECT_EQ(TimeText(kMs + 7), "2026-01-31T09:30:00.007Z");
   const std::pair<const char*, std::uint64_t> kTimes[] = {
       {"2026-01-31T09:30:00Z", kMs},
-      {"2026-01-31t09:30:00z", kMs},
       {"2026-01-31T10:30:00.25+01:00", kMs + 250},
       {"2026-01-30 23:00:00.0019-10:30", kMs + 1},
       {"2026-01-31T09:30:00+0000", kMs},
@@ -198,20 +197,8 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
       {"2026-01-31 04:30:00.000000-05", kMs},
       {"2026-01-31T09:30:00,000000000+00:00", kMs},
       {"2026-01-31 09:30Z", kMs},
-      {"20260131T093000Z", kMs},
-      {"2026/01/31 09:30:00 UTC", kMs},
-      {"2026-01-31 10:30:00 +0100 CET m=+0.001", kMs},
-      {"2026-01-31T10:30+01:00[Europe/Paris]", kMs},
-      {"Sat Jan 31 09:30:00 UTC 2026", kMs},
-      {"Sat Jan 31 12:30:00 +03 2026", kMs},
-      {"Sat Jan 31 10:30:00 2026 +0100", kMs},
-      {"Sat, 31 Jan 2026 09:30:00 GMT", kMs},
-      {"Sat 31 Jan 2026 12:30:00 AM -09", kMs},
-      {"Jan 31, 2026 9:30:00 PM +1200", kMs},
-      {"31/Jan/2026:09:30:00 +0000", kMs},
-      {"31 Jan 2026 09:30:00.000 UTC", kMs},
-      {"Sat Jan 31 2026 10:30:00 GMT+0100 (Central European Standard Time)", kMs},
-      {"Sun Feb  1 09:30:00 UTC 2026", kMs + 86'400'000},
+      {"2026-01-31T15:00+05:30", kMs},
+      {"1969-12-31T23:00:00-01:00", 0},
       {"@1769851800", kMs},
       {"@1769851800.5", kMs + 500},
       {"1970-01-01T00:00:00Z", 0}};
@@ -230,6 +217,24 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
                            "2026-01-31T09:30:00.Z",
                            "2026-01-31T09:30:00+1",
                            "yesterday",
+                           "2026-01-31T09:3Z",
+                           "2026-01-31T09:30:6Z",
+                           "2026-01-31T09:30:60Z",
+                           "2026-01-45:30Z",
+                           "2026-1-3 09:30Z",
+                           "26-01-31T09:30:00Z",
+                           "2026-01-31T09:30:00+05:",
+                           "2026-01-31T09:30:00+530",
+                           "2026-01-31T09:30:00+24:00",
+                           "2026-01-31T09:30:00+01:60",
+                           "2026-01-31T09:30:00Z+01",
+                           "2026-01-31T09:30:00 01:00",
+                           "2026-01-31 09:30:00 PM",
+                           "2026-01-31 09:30:00 ",
+                           "20260131T093000Z",
+                           "2026-01-31 10:30:00 +0100 CET m=+0.001",
+                           "Sat Jan 31 09:30:00 UTC 2026",
+                           "31/Jan/2026:09:30:00 +0000",
                            "01/02/2026 09:30:00",
                            "2026-01-31 09:30:00 CST",
                            "2026-01-31 09:30:00 UTC+01",
@@ -240,7 +245,9 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
                            "2026-01-31 09:30.5",
                            "2026-01-31T09:30:00Z ",
                            "1970-01-01T00:00:00+00:01"}) {
-    EXPECT_FALSE(ParseTimeText(text).ok()) << text;
+    const Result<std::uint64_t> ms = ParseTimeText(text);
+    ASSERT_FALSE(ms.ok()) << text;
+    EXPECT_THAT(ms.error().message(), HasSubstr("write 2026-01-31T09:30:00Z"));
   }
 }
 
@@ -257,8 +264,7 @@ std::string ParseInZone(const char* zone, const char* text) {
 }
 
 TEST(TimeTextTest, ATimeWithoutAZoneIsAcceptedOnlyWhereLocalTimeIsUtc) {
-  for (const char* text : {"2026-01-31 09:30:00", "2026-01-31 09:30", "2026/01/31 09:30:00",
-                           "31 Jan 2026 09:30:00.000"}) {
+  for (const char* text : {"2026-01-31 09:30:00", "2026-01-31 09:30", "2026-01-31T09:30:00.000"}) {
     EXPECT_EQ(ParseInZone("UTC0", text), "2026-01-31T09:30:00.000Z");
     EXPECT_THAT(ParseInZone("CET-1", text), HasSubstr("2026-01-31T09:30:00.000+01:00 for its"));
     EXPECT_THAT(ParseInZone("NST3:30", text), HasSubstr("09:30:00.000-03:30 for its"));
