@@ -89,7 +89,7 @@ Result<RoleKeys> AskForRoleKeys(const RoleSource& source, FileSystem& fs, HttpCl
     form = fmt::format(
         "Action=AssumeRoleWithWebIdentity&RoleArn={}&RoleSessionName={}"
         "&Version=2011-06-15&WebIdentityToken={}",
-        UriEscape(source.role_arn, ""), UriEscape(source.session_name, ""), UriEscape(token, ""));
+        UriEscape(source.role_arn), UriEscape(source.session_name), UriEscape(token));
     request.method = "POST";
     request.headers.emplace_back("Content-Type: application/x-www-form-urlencoded");
     request.body = form;

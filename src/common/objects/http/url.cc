@@ -1,31 +1,49 @@
 #include "objects/http/url.h"
 
 #include <cstddef>
-#include <cstdint>
+#include <memory>
+#include <new>
 
-#include <fmt/format.h>
+#include <curl/curl.h>
 
-#include "base/parse_number.h"
 #include "objects/ascii.h"
 #include "objects/object_names.h"
 
 namespace beachdb::objects {
+namespace {
+
+using CurlText = std::unique_ptr<char, decltype(&curl_free)>;
+
+// Returns an empty string if the URL lacks the part.
+std::string PartOfUrl(CURLU* url, CURLUPart part) {
+  char* text = nullptr;
+  if (curl_url_get(url, part, &text, 0) == CURLUE_OUT_OF_MEMORY) throw std::bad_alloc();
+  const CurlText owner(text, curl_free);
+  return text != nullptr ? text : "";
+}
+
+}  // namespace
 
 std::string_view WithoutFinalSlashes(std::string_view text) {
   while (text.ends_with('/')) text.remove_suffix(1);
   return text;
 }
 
-std::string UriEscape(std::string_view text, std::string_view kept) {
-  std::string escaped;
-  for (const char c : text) {
-    if (IsWordOf({&c, 1}, "-._~") || kept.find(c) != std::string_view::npos) {
-      escaped += c;
-    } else {
-      escaped += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-  }
-  return escaped;
+std::string UriEscape(std::string_view text) {
+  if (text.empty()) return {};  // libcurl would measure the text with strlen.
+  const CurlText escaped(curl_easy_escape(nullptr, text.data(), static_cast<int>(text.size())),
+                         curl_free);
+  if (escaped == nullptr) throw std::bad_alloc();
+  return escaped.get();
+}
+
+std::string UriUnescape(std::string_view text) {
+  if (text.empty()) return {};
+  int size = 0;
+  const CurlText bytes(
+      curl_easy_unescape(nullptr, text.data(), static_cast<int>(text.size()), &size), curl_free);
+  if (bytes == nullptr) throw std::bad_alloc();
+  return {bytes.get(), static_cast<std::size_t>(size)};
 }
 
 bool IsIpAddress(std::string_view host) {
@@ -38,30 +56,25 @@ bool IsLoopbackHost(std::string_view host) {
 }
 
 std::optional<Endpoint> SplitEndpoint(std::string_view url) {
-  Endpoint endpoint;
-  const std::string lower = AsciiLower(url);
-  endpoint.scheme = lower.starts_with("http://") ? "http://" : "https://";
-  if (!lower.starts_with(endpoint.scheme)) return std::nullopt;
-  url = WithoutFinalSlashes(url.substr(endpoint.scheme.size()));
-  const std::string_view authority = url.substr(0, url.find('/'));
-  endpoint.path = url.substr(authority.size());
-  // An IPv6 address is in brackets, and has colons of its own.
-  const std::size_t bracket = authority.starts_with('[') ? authority.find(']') : 0;
-  if (bracket == std::string_view::npos) return std::nullopt;
-  const std::string_view host = authority.substr(0, authority.find(':', bracket));
-  endpoint.host = AsciiLower(host);
-  endpoint.port = authority.substr(host.size());
-
-  const bool good_host =
-      bracket == 0 ? IsWordOf(host, "-._")
-                   : bracket + 1 == host.size() && IsWordOf(host.substr(1, bracket - 1), ":.");
-  const std::uint64_t port =
-      endpoint.port.empty()
-          ? 1
-          : ParseNumber<std::uint64_t>(authority.substr(host.size() + 1)).value_or(0);
+  // libcurl would accept credentials and a query, and skip an empty host or port.
+  const std::string_view origin = OriginOf(url);
+  if (!IsWordOf(url, "-._~:/[]") || origin.empty() || origin.ends_with('/') ||
+      origin.ends_with(':'))
+    return std::nullopt;
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), curl_url_cleanup);
+  if (curl_url_set(parsed.get(), CURLUPART_URL, std::string(url).c_str(), CURLU_PATH_AS_IS) !=
+      CURLUE_OK)
+    return std::nullopt;
+  const std::string port = PartOfUrl(parsed.get(), CURLUPART_PORT);
+  Endpoint endpoint{
+      .scheme = PartOfUrl(parsed.get(), CURLUPART_SCHEME) + "://",
+      .host = AsciiLower(PartOfUrl(parsed.get(), CURLUPART_HOST)),
+      .port = port.empty() ? "" : ":" + port,
+      .path = std::string(WithoutFinalSlashes(PartOfUrl(parsed.get(), CURLUPART_PATH)))};
   const bool good_path = endpoint.path.empty() || (IsWordOf(endpoint.path, "/-._~") &&
                                                    CheckObjectName(endpoint.path.substr(1)).ok());
-  if (!good_host || port == 0 || port > UINT16_MAX || !good_path) return std::nullopt;
+  const bool is_http = endpoint.scheme == "http://" || endpoint.scheme == "https://";
+  if (!is_http || port == "0" || !good_path) return std::nullopt;
   return endpoint;
 }
 

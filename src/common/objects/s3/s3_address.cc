@@ -1,5 +1,6 @@
 #include "objects/s3/s3_address.h"
 
+#include <cstddef>
 #include <optional>
 #include <utility>
 
@@ -113,7 +114,10 @@ Result<BucketUrl> MakeBucketUrl(const S3Location& location, const AwsSettings& s
 }
 
 std::string ObjectUrl(const BucketUrl& bucket, std::string_view key) {
-  return bucket.text + UriEscape(key, "/");
+  std::string path = UriEscape(key);
+  for (std::size_t at = 0; (at = path.find("%2F", at)) != std::string::npos;)
+    path.replace(at, 3, "/");
+  return bucket.text + path;
 }
 
 std::string ListUrl(const BucketUrl& bucket, const ListQuery& query) {
@@ -121,7 +125,7 @@ std::string ListUrl(const BucketUrl& bucket, const ListQuery& query) {
   char separator = '?';
   const auto add = [&](std::string_view name, std::string_view value) {
     if (value.empty()) return;
-    url += fmt::format("{}{}={}", std::exchange(separator, '&'), name, UriEscape(value, ""));
+    url += fmt::format("{}{}={}", std::exchange(separator, '&'), name, UriEscape(value));
   };
   add("continuation-token", query.continuation_token);
   add("encoding-type", "url");

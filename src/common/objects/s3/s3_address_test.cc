@@ -102,7 +102,8 @@ TEST(S3AddressTest, AnEndpointIsOnlyHttpOrHttpsAndHasNoPassword) {
   for (const char* endpoint :
        {"store.test:9000", "file:///tmp", "ftp://store.test", "https://", "http://a:0",
         "http://a:65536", "http://a:", "http://[::1", "http://a b", "http://a/../b",
-        "http://a?hush", "https://id:hush@store.test", "https://id:12/hush@store.test"}) {
+        "http://a?hush", "http:///a", "http:/a", "http://a#hush", "http://a//b", "http://a/b%20c",
+        "https://id:hush@store.test", "https://id:12/hush@store.test"}) {
     const std::string outcome = Outcome(MakeBucketUrl({"tidepool"}, {.endpoint = endpoint}));
     EXPECT_THAT(outcome, testing::HasSubstr("the endpoint must have the form")) << endpoint;
     EXPECT_THAT(outcome, testing::Not(testing::HasSubstr("hush")));
@@ -112,6 +113,7 @@ TEST(S3AddressTest, AnEndpointIsOnlyHttpOrHttpsAndHasNoPassword) {
 TEST(S3AddressTest, AUrlIsAlreadyInTheCanonicalFormOfItsSignature) {
   const BucketUrl bucket{.text = "http://store.test/b/"};
   EXPECT_EQ(ObjectUrl(bucket, "a b/é~=%.x"), "http://store.test/b/a%20b/%C3%A9~%3D%25.x");
+  EXPECT_EQ(ObjectUrl(bucket, "/%2F//+*"), "http://store.test/b//%252F//%2B%2A");
   EXPECT_EQ(ListUrl(bucket, {.keys_max = 5}),
             "http://store.test/b/?encoding-type=url&list-type=2&max-keys=5");
   EXPECT_EQ(

@@ -32,6 +32,7 @@ constexpr std::size_t kPageKeysMax = 1000;
 constexpr std::size_t kSpareKeys = 100;
 // A page of 1,000 keys of 1,024 escaped bytes needs about half of this size.
 constexpr std::size_t kPageBytesMax = 8u << 20;
+constexpr std::size_t kContinuationTokenBytesMax = 64u << 10;
 // No object reaches this offset, and a range from it still fits the signed numbers of a store.
 constexpr std::uint64_t kOffsetMax = std::uint64_t{1} << 62;
 
@@ -71,6 +72,9 @@ Status CheckRange(const HttpReply& reply, std::uint64_t offset, std::size_t want
 // Changes `query` so that it asks for the page after `page`.
 Status AdvanceQuery(const ListPage& page, ListQuery& query) {
   const std::string& token = page.continuation_token;
+  if (token.size() > kContinuationTokenBytesMax) {
+    return Error(Code::kIoError, "the listing's continuation token is too long for a URL");
+  }
   const bool has_token = !token.empty() && token != query.continuation_token;
   if (!has_token && page.objects.empty()) {
     return Error(Code::kIoError, "the listing is incomplete, but the store does not continue it");

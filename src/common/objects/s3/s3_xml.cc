@@ -1,5 +1,6 @@
 #include "objects/s3/s3_xml.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -8,26 +9,19 @@
 #include "base/parse_number.h"
 #include "base/try.h"
 #include "objects/ascii.h"
+#include "objects/http/url.h"
 #include "objects/http/xml_reader.h"
 
 namespace beachdb::objects {
 namespace {
 
 // Decodes a key of a listing with the encoding "url", in which S3 writes a space as "+".
-std::optional<std::string> DecodeListedKey(std::string_view text) {
-  std::string key;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    if (text[at] != '%') {
-      key += text[at] == '+' ? ' ' : text[at];
-      continue;
-    }
-    if (at + 2 >= text.size()) return std::nullopt;
-    const std::optional<std::uint64_t> byte =
-        ParseNumber<std::uint64_t, 16>(text.substr(at + 1, 2));
-    if (!byte) return std::nullopt;
-    key += static_cast<char>(*byte);
-    at += 2;
-  }
+std::optional<std::string> DecodeListedKey(std::string text) {
+  std::replace(text.begin(), text.end(), '+', ' ');
+  std::string key = UriUnescape(text);
+  // Each percent sign must have started an escape, which shrinks from three bytes to one.
+  const auto escapes = static_cast<std::size_t>(std::count(text.begin(), text.end(), '%'));
+  if (key.size() + 2 * escapes != text.size()) return std::nullopt;
   return key;
 }
 

@@ -8,8 +8,8 @@
 #include <boost/beast/http/basic_parser.hpp>
 
 #include "base/strings.h"
+#include "objects/http/url.h"
 #include "service/errors.h"
-#include "text/encodings.h"
 
 namespace beachdb::server {
 namespace {
@@ -18,31 +18,19 @@ namespace http = boost::beast::http;
 
 constexpr std::size_t kParametersMax = 32;
 
-// Decodes the %XX escapes of a URL. A percent sign that is not followed by two hex digits is kept.
-std::string PercentDecode(std::string_view text) {
-  std::string bytes;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto byte =
-        text[i] == '%' && i + 2 < text.size() ? HexDecode(text.substr(i + 1, 2)) : std::nullopt;
-    bytes += byte ? byte->front() : text[i];
-    if (byte) i += 2;
-  }
-  return bytes;
-}
-
 // Splits a request target into the path and the query parameters of `request`. Returns false if
 // there are too many parameters.
 bool SplitTarget(std::string_view target, HttpRequest& request) {
   const std::size_t mark = std::min(target.find('?'), target.size());
-  request.path = PercentDecode(target.substr(0, mark));
+  request.path = objects::UriUnescape(target.substr(0, mark));
   for (std::size_t at = mark + 1, end = 0; at < target.size(); at = end + 1) {
     end = std::min(target.find('&', at), target.size());
     std::string pair(target.substr(at, end - at));
     if (pair.empty()) continue;
     std::replace(pair.begin(), pair.end(), '+', ' ');
     const std::size_t equals = pair.find('=');
-    request.query[PercentDecode(pair.substr(0, equals))] =
-        equals == std::string::npos ? "" : PercentDecode(pair.substr(equals + 1));
+    request.query[objects::UriUnescape(pair.substr(0, equals))] =
+        equals == std::string::npos ? "" : objects::UriUnescape(pair.substr(equals + 1));
     if (request.query.size() > kParametersMax) return false;
   }
   return true;
