@@ -1,14 +1,13 @@
 #include "rdb/value_reader.h"
 
 #include <bit>
-#include <charconv>
 #include <cmath>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/parse_number.h"
 #include "base/try.h"
 #include "rdb/foreign_data.h"
 #include "rdb/packed.h"
@@ -230,10 +229,7 @@ class ElementReader final : public ValueReader {
       if (size > 253) return size == 254 ? HUGE_VAL : -HUGE_VAL;
       if (size < 253) RETURN_IF_ERROR(input_.AppendBytes(size, text));
     }
-    double score = 0;
-    const char* const end = text.data() + text.size();
-    const std::from_chars_result parsed = std::from_chars(text.data(), end, score);
-    return parsed.ec == std::errc() && parsed.ptr == end ? score : std::nan("");
+    return ParseNumber<double>(text).value_or(std::nan(""));
   }
 
   // Returns false if the field has expired.

@@ -8,7 +8,6 @@
 #include "base/parse_number.h"
 #include "base/strings.h"
 #include "base/try.h"
-#include "objects/ascii.h"
 
 namespace beachdb::archive {
 namespace {
