@@ -20,7 +20,7 @@ std::string ScriptDigestOf(std::string_view text) {
   std::array<char, SHA_DIGEST_LENGTH> raw = {};
   CHECK(SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(),
              reinterpret_cast<unsigned char*>(raw.data())) != nullptr);
-  return protocol::Lower(HexEncode({raw.data(), raw.size()}));
+  return HexEncode({raw.data(), raw.size()});
 }
 
 }  // namespace
