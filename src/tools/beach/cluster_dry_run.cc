@@ -51,9 +51,7 @@ struct DryRunFindings {
     ASSIGN_OR_RETURN(nlohmann::json report, ParseReport(*reply));
     ++members;
     requests += DryRunCount(report["requests"]);
-    // A member of release 0.4.0 reports no times, and counts only while it is being watched.
-    counted_seconds = std::min(counted_seconds,
-                               std::max(kWatchedSeconds, DryRunCount(report["counted_seconds"])));
+    counted_seconds = std::min(counted_seconds, DryRunCount(report["counted_seconds"]));
     for (nlohmann::json& finding : report["refused"]) Merge(finding, refused);
     for (nlohmann::json& finding : report["pipelines"]) Merge(finding, pipelines);
     return OkStatus();

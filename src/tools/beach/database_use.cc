@@ -27,9 +27,8 @@ KeyVersion VersionOf(const nlohmann::json& json) {
 void AddTableSizes(nlohmann::json& stats, DatabaseUse::TableSizes& sizes) {
   for (const nlohmann::json& table : stats["tables"])
     sizes = {sizes.files + 1, sizes.bytes + EventNumber(table, "bytes")};
-  // The report of an older server has no field "values".
-  const nlohmann::json& values = stats["values"];
-  if (values.contains("tables")) sizes.files += values["tables"].size();
+  nlohmann::json& values = stats["values"];
+  sizes.files += values["tables"].size();
   sizes.bytes += EventNumber(values, "bytes");
 }
 

@@ -168,7 +168,7 @@ Result<Answer> Remote::AskEngine(Client::Words words) {
 
 Status Remote::AllowSlotOrder() {
   const Status allowed = client_.Call({"BEACH.ORDER", "SLOT"}).status;
-  // An older server lacks the command, and has no slots.
+  // The order only lets the shards work in parallel, and a user's ACL rules may forbid the command.
   return IsUnanswered(allowed) ? allowed : OkStatus();
 }
 

@@ -11,22 +11,8 @@
 namespace beachdb::undo {
 namespace {
 
-bool ComesFromOlderRelease(const Error& error) {
-  const auto mentions = [&](const char* text) {
-    return error.message().find(text) != std::string::npos;
-  };
-  return mentions("unknown command") || mentions("does not know this command") ||
-         mentions("needs cluster version");
-}
-
 Result<std::optional<ArchivedShard>> AskLeaderOfSlot(LiveServer& server, std::uint32_t slot) {
   const Result<Answer> answer = server.Ask(0, {{"BEACH.ARCHIVED", std::to_string(slot)}});
-  if (!answer.ok() && ComesFromOlderRelease(answer.error())) {
-    return Error(
-        Code::kNotSupported,
-        "release 0.4.0 and older ones cannot recover keys: upgrade the server, or all nodes "
-        "of its cluster. The earlier writes in the archive can then be undone");
-  }
   RETURN_IF_ERROR(answer);
   const std::vector<Answer>& items = answer->items;
   if (items.empty()) return std::optional<ArchivedShard>();

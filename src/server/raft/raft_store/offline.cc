@@ -111,7 +111,6 @@ class StoppedMember {
     RETURN_IF_ERROR(db.Close());
     RETURN_IF_ERROR(CreateMarker(fs_, directory_, kLogPendingName));
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
-    RETURN_IF_ERROR(ReplaceMarkerWithFiles(identity, start));
     return identity;
   }
 
@@ -209,9 +208,6 @@ class StoppedMember {
                                 old.cluster, old.replaces};
     RETURN_IF_ERROR(CreateMarker(fs_, directory_, kLogPendingName));
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
-    // A server that rejoins by itself creates the files at once.
-    if (confirmed_id == 0 && identity.cluster != 0)
-      RETURN_IF_ERROR(ReplaceMarkerWithFiles(identity, {}));
     return Rejoined{identity, aside};
   }
 
@@ -255,24 +251,6 @@ class StoppedMember {
   Status FinishStep() const {
     // FAILPOINT: offline_step_sync
     return SyncStep("offline_step_sync", [&] { return fs_.SyncDirectory(directory_); });
-  }
-
-  // Creates the files that raft.pending stands for, because an older server would leave that marker
-  // in place. `start` is the position of the database, or zero if the node has none yet.
-  Status ReplaceMarkerWithFiles(const NodeIdentity& identity, LogPosition start) const {
-    const auto create = [&]() -> Status {
-      if (start.index == 0) {
-        Options options = options_;
-        options.create_if_missing = true;
-        ASSIGN_OR_RETURN(Db db, Db::Open(directory_, options));
-        RETURN_IF_ERROR(db.Close());
-      }
-      return CreateRaftFiles(environment_, directory_, {identity.cluster}, start);
-    };
-    Status created = create();
-    if (created.ok()) return RemoveMarker(fs_, directory_, kLogPendingName);
-    // With the marker, the server creates the files once the disk has space.
-    return created.error().code() == Code::kNoSpace ? OkStatus() : created;
   }
 
   // Refuses a folder that is a volume of its own. A rejoin could neither link its files nor remove
