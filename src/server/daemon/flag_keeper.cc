@@ -39,7 +39,7 @@ bool AddFlagsOfVoters(const cluster::ClusterStatus& status, bool is_sharded,
     if (node.live && node.report && !has_flags && status.version >= cluster::kStoredFlagsVersion)
       return false;
     situation.has_silent_voter |= !node.live || !has_flags;
-    // Release 0.5.0 reports some of its values in force, and earlier releases report none.
+    // Release 0.5.0 reports some of its values in force instead of its flags.
     if (has_flags || (node.report && !node.report->options.empty()))
       situation.voters.push_back(service::OptionMapOf(node.report->options));
   }

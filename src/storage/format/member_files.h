@@ -23,7 +23,7 @@ inline constexpr std::string_view kRestoredFolder = "restored-shards";
 inline constexpr std::string_view kShardsName = "SHARDS";
 inline constexpr std::string_view kShardsLabel = "beachdb-shards ";
 inline constexpr std::string_view kShardsFolder = "shards";
-// In a member's directory, LOCK is a subdirectory, which makes older builds fail before they write.
+// In a member's directory, LOCK is a subdirectory instead of the file of a standalone database.
 // A database in the member's directory itself locks this file instead.
 inline constexpr std::string_view kInnerLockName = "LOCK/LOCK";
 

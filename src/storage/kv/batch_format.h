@@ -51,10 +51,10 @@ struct Guard {
   enum class Condition : std::uint8_t {
     kAbsent = 1,  // the key has no value
     kEqual = 2,   // the key's value equals `value`
-    // Requires that the key has not been written since `seqno`. This condition occurs only in
-    // batches from older releases, which did not have kVersion. The check can wrongly succeed for a
-    // key that has been deleted. The reason is that a compaction may have dropped the key's
-    // tombstone, which is the only record of the deletion.
+    // Requires that the key has not been written since `seqno`. The check can wrongly succeed for a
+    // deleted key, because a compaction may have dropped its tombstone, so new guards use kVersion.
+    // Stored batches still hold this condition, and WithoutExpectedValues writes it with kMaxSeqno
+    // as a guard that always holds.
     kUnchanged = 3,
     // Requires that the key's current value has the sequence number `seqno`. If `seqno` is 0, it
     // requires that the key has no value.

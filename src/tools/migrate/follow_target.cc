@@ -23,7 +23,7 @@ constexpr std::string_view kFollowPhaseNames[] = {"none", "copying", "following"
 
 constexpr std::string_view kSkippedLabel = "skipped=";
 
-// The count comes first, so that an older beach refuses the position instead of ignoring the count.
+// The position is stored. It begins with the count of skipped keys, unless that is 0.
 std::string EncodeFollowPosition(const FollowPosition& position) {
   return fmt::format(
       "{}{} {} {} {} {}",

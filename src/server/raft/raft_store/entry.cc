@@ -34,8 +34,9 @@ bool HasTickets(const Entry& entry) {
                              [](const ForwardResult& result) { return !result.tickets.empty(); });
 }
 
-// Returns the oldest version that can hold the entry. The entries that end a shard have no other
-// content than the date of a seal, and always have version 2.
+// Returns the oldest version that can hold the entry, which is the only one that the decoders
+// accept. The entries that end a shard have no other content than the date of a seal, and always
+// have version 2.
 std::uint32_t VersionOfEntry(const Entry& entry) {
   if (entry.seal || entry.empties_root) return kShardsVersion;
   if (HasTickets(entry)) return kReceiptsVersion;

@@ -26,7 +26,7 @@ namespace {
 using MaybeBytes = std::optional<std::string>;
 
 constexpr std::uint64_t kKeyCheckNanos = 60'000'000'000;
-// A description stays a text object, so that release 0.4.0 sees a newer version and not damage.
+// A description stays a text object, whose version says that the log is encrypted.
 constexpr std::string_view kEncryptedDescription = "beachdb-archive-log 2\nencrypted ";
 
 std::string FrameDescription(std::string_view chunks) {

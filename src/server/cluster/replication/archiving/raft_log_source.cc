@@ -26,7 +26,7 @@ archive::Point PointInSlice(const LogSlice& slice, std::uint64_t index) {
   return PointOfEntry(slice.entries[index - slice.entries.front().index]);
 }
 
-// Returns the date of an entry. A cluster with a member of release 0.4.0 logs only its own time,
+// Returns the date of an entry. The entries before cluster version 3 have only the cluster's time,
 // which is `lead_ms` ahead of the system clocks at present.
 std::uint64_t DateOfEntry(const Entry& entry, std::int64_t lead_ms) {
   if (entry.date_ms != 0 || entry.time_ms == 0) return entry.date_ms;

@@ -169,7 +169,7 @@ void Users::Replace(const std::vector<User>& users) {
   std::string rights;
   for (const auto& [name, user] : users_) {
     cluster::Encoder{rights}(name, user->reads, user->writes, user->admin);
-    // Users without this right keep the digest that older versions compute.
+    // Members of different releases compare this digest, so its input must never change.
     if (user->scripts) rights += "scripts";
     if (user->rules) rights += user->rules->ToString();
     if (!user->is_enabled) rights += "off";
