@@ -22,8 +22,7 @@ struct Warmth {
 };
 
 struct CacheReport {
-  static constexpr std::uint32_t kVersion = 3;        // The receiver needs this protocol version.
-  static constexpr std::uint32_t kSparedVersion = 4;  // It needs this one for `spared`.
+  static constexpr std::uint32_t kSparedVersion = 4;  // The receiver of `spared` needs this one.
 
   struct Size {
     ShardNumber shard = 0;

@@ -53,7 +53,7 @@ struct NodeReport {
   std::uint64_t snapshot_bytes = 0;
   bool comparing = false;  // The node is computing a newer checksum.
   Checksum checksum;
-  // This field is sent only in a HealthReport, so a node of protocol version 1 has none.
+  // The HealthReport that carries this report has this field among its own.
   std::optional<NodeHealth> health = {};
   // The node's flags for the stored options. They are an extension of the root's HealthReport. A
   // node of protocol version 3 sends some of its values in force instead.
@@ -146,8 +146,7 @@ struct ClusterStatus {
   std::vector<std::string> problems;
   ClusterCounters counters;
   std::vector<LeaderChange> recent_leaders;  // the latest 32 changes, oldest first
-  bool in_lobby = false;         // The node has not opened its directory, and `problems` say why.
-  bool job_queues_wait = false;  // The option job-queues is set, but `version` is too low for it.
+  bool in_lobby = false;   // The node has not opened its directory, and `problems` say why.
   bool is_asleep = false;  // The replica sleeps, and has the status with which it fell asleep.
   std::vector<ReportedOption> stored_options = {};  // Only the root has them.
   std::vector<std::string> advice = {};  // Unlike `problems`, it leaves the cluster healthy.

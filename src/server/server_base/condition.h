@@ -51,7 +51,7 @@ struct ConditionTraits {
 const ConditionTraits& TraitsOf(Condition condition);
 inline Verdict VerdictOf(Condition condition) { return TraitsOf(condition).verdict; }
 
-// The part of a node's report that exists from protocol version 2 on.
+// The part of a node's report that describes its health.
 struct NodeHealth {
   Condition condition = Condition::kStarting;
   bool ready = false;                      // A load balancer should send clients to the node.

@@ -26,17 +26,18 @@ struct GroupId {
 // share one sequence of versions. A node sends a peer only the messages of that peer's version, and
 // writes only the records of the cluster's version (see Membership::version).
 inline constexpr std::uint32_t kProtocolVersion = 4;
-// The version of release 0.3.0. A record keeps it unless it has a field of a later version.
+// The version of release 0.5.0, which is the oldest that a peer may have. A leader raises a lower
+// cluster version to it at once, and runs no turn until then. Only a leader of release 0.5.0 runs
+// turns at a lower version.
+inline constexpr std::uint32_t kOldestVersion = 3;
+// The next four versions occur in stored records. A record keeps the first one unless it has a
+// field of a later version.
 inline constexpr std::uint32_t kFirstVersion = 1;
-// A cluster needs this version before it can be sharded.
+// The records of shards have at least this version.
 inline constexpr std::uint32_t kShardsVersion = 2;
-// A cluster needs this version before its pops get receipts, and before it stores their options.
+// An entry with the tickets of receipts has this version.
 inline constexpr std::uint32_t kReceiptsVersion = 3;
-// A cluster needs this version before its idle shards sleep.
-inline constexpr std::uint32_t kSleepVersion = 3;
-// From this version on, the nodes of a sharded cluster report the sizes of their disks.
-inline constexpr std::uint32_t kDiskSizeVersion = 3;
-// From this version on, entries have dates, and the leader writes the records of clock_records.h.
+// An entry with a date has this version, unless it is a seal.
 inline constexpr std::uint32_t kDatesVersion = 3;
 // From this version on, nodes report their flags, and store them with the data.
 inline constexpr std::uint32_t kStoredFlagsVersion = 4;

@@ -36,10 +36,7 @@ class LogView {
   // Works like Available, for a read that needs no barrier. It fails only if this server has no
   // valid copy of the data.
   virtual Status AvailableForStaleReads() const { return OkStatus(); }
-  // Returns whether every node can read the records that release 0.3.0 does not know.
-  virtual bool allows_extensions() const { return true; }
-  // Returns whether every node knows receipts, which release 0.4.0 would ignore.
-  virtual bool allows_receipts() const { return true; }
+  bool allows_receipts() const { return true; }
   // Returns whether a load balancer should send clients to this server, as far as the log knows.
   virtual bool ready() const { return true; }
 };

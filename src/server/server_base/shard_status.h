@@ -99,7 +99,7 @@ struct ShardsReport {
   std::uint64_t free_bytes = 0;      // on the disk, beyond the reserves of the replicas
   std::uint64_t replicas_max = 0;    // that the node's memory allows
   // The size of the disk, or 0 if it is unknown. A known size follows the other fields in a
-  // message, which needs kDiskSizeVersion.
+  // message.
   std::uint64_t disk_bytes = 0;
 
   friend bool operator==(const ShardsReport&, const ShardsReport&) = default;

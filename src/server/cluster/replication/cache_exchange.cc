@@ -59,9 +59,7 @@ void CacheExchange::SendReports() {
 
   std::map<NodeId, std::vector<Warmth>> keys = TakeKeys(groups);
   for (const NodeId node : peers_.Linked()) {
-    if (peers_.VersionOf(node) < CacheReport::kVersion || (!is_due && keys[node].empty()) ||
-        transport_.Queued(node) > kQueuedBytesMax)
-      continue;
+    if ((!is_due && keys[node].empty()) || transport_.Queued(node) > kQueuedBytesMax) continue;
     CacheReport report = common_;
     if (peers_.VersionOf(node) < CacheReport::kSparedVersion) report.spared.clear();
     report.keys = std::move(keys[node]);

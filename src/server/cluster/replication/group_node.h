@@ -61,12 +61,6 @@ class GroupNode : public LogView, public ClusterControl {
   std::int64_t ClockLeadMs() override { return shared_.loop.clock_lead_ms; }
   Status Available() const override;
   Status AvailableForStaleReads() const override;
-  bool allows_extensions() const override {
-    return shared_.sequencer.applied_version > kFirstVersion;
-  }
-  bool allows_receipts() const override {
-    return shared_.sequencer.applied_version >= kReceiptsVersion;
-  }
   bool ready() const override { return shared_.serving.ready && !shared_.failed; }
 
   std::shared_ptr<const ClusterStatus> status() const override {

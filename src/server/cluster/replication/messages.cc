@@ -112,11 +112,6 @@ std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
   return message;
 }
 
-std::uint32_t VersionOfMessage(std::string_view bytes) {
-  if (KindIn(bytes) >= KindOf<SleepNotice>()) return kSleepVersion;
-  return KindIn(bytes) < KindOf<HealthReport>() ? kFirstVersion : 2;
-}
-
 bool IsForSequencer(std::string_view bytes) {
   const std::size_t kind = KindIn(bytes);
   return (kind >= KindOf<Forward>() && kind <= KindOf<EndWait>()) || kind == KindOf<WatchesBegun>();

@@ -147,7 +147,7 @@ struct Forward {
   };
   std::optional<Wait> wait = {};
   bool no_loop = false;   // If true, the log entry lists ForwardResult::own_keys.
-  bool no_touch = false;  // This extension stands for CLIENT NO-TOUCH, from cluster version 3.
+  bool no_touch = false;  // This extension stands for CLIENT NO-TOUCH.
 
   static void Fields(auto& self, auto& visit) {
     visit(self.id, self.term, self.dialect, self.user, self.by_password, self.commands, self.wait,
@@ -206,7 +206,7 @@ struct ClockReport {
   }
 };
 
-// Takes the place of a NodeReport between nodes that know protocol version 2.
+// Carries a NodeReport, with the sender's health and clock.
 struct HealthReport {
   NodeReport report;
   NodeHealth health;
@@ -294,8 +294,6 @@ struct ShardingChange {
 
 // The names whose messages and writes an observer wants.
 struct NameFilters {
-  static constexpr std::uint32_t kVersion = 3;  // The source needs this protocol version.
-
   NameFilter channels;
   NameFilter shard_channels;
   NameFilter keys;  // without the prefixes of their databases
@@ -411,9 +409,9 @@ struct SourceSleep {
   }
 };
 
-// The order is part of the protocol, and the messages from HealthReport on need version 2.
-// SleepNotice and all later messages need version 3. A ForwardResult with no commands means that
-// the leader had no memory for the forward.
+// The order is part of the protocol, so NodeReport keeps its place, although it travels only inside
+// a HealthReport. A ForwardResult with no commands means that the leader had no memory for the
+// forward.
 using PeerMessage =
     std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
                  ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
@@ -425,8 +423,6 @@ using PeerMessage =
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);
 
-// Returns the protocol version that has introduced the kind of the encoded message.
-std::uint32_t VersionOfMessage(std::string_view bytes);
 // Returns whether the encoded message concerns forwarding, which the sequencer handles.
 bool IsForSequencer(std::string_view bytes);
 

@@ -49,7 +49,7 @@ PeerIdentity RootLoop::Self() const {
 // a single connection.
 std::uint8_t RootLoop::SidesOffered() const {
   const std::uint64_t reactors = context_.service.settings.reactors;
-  if (reactors < 2 || context_.version < kSideConnectionsVersion) return 0;
+  if (reactors < 2) return 0;
   return static_cast<std::uint8_t>(std::min<std::uint64_t>(reactors, FlowHandler::kReadersMax - 1));
 }
 
@@ -140,10 +140,6 @@ void RootLoop::OnChannel(std::unique_ptr<Channel> channel) {
 void RootLoop::OnMessage(NodeId from, std::string_view bytes) {
   peers_->NoteHeard(from, context_.Now());
   if (parts_ == nullptr || context_.shared.failed) return;
-  if (VersionOfMessage(bytes) > peers_->VersionOf(from)) {
-    return context_.logger.Warning("ignoring a message that its link's version lacks, from node " +
-                                   IdText(from));
-  }
   if (IsForSequencer(bytes))
     return TellSequencer({PeerEvent::What::kMessage, from, std::string(bytes)});
   if (const std::optional<PeerMessage> message = DecodeMessage(bytes))
@@ -154,8 +150,7 @@ void RootLoop::OnMessage(NodeId from, std::string_view bytes) {
 void RootLoop::Handle(NodeId from, const PeerMessage& message) {
   RaftLoop& raft = *parts_->raft;
   raft.Handle(from, message);
-  if (std::holds_alternative<NodeReport>(message) ||
-      std::holds_alternative<HealthReport>(message)) {
+  if (std::holds_alternative<HealthReport>(message)) {
     OnReport(from, *peers_->LatestReport(from));
   } else if (const auto* join = std::get_if<JoinRequest>(&message)) {
     raft.changes().OnJoin(from, *join);
@@ -248,7 +243,7 @@ void RootLoop::OnInput(LoopInput& input) {
     const NodeId leader = parts_->group.state().leader;
     if (leader == context_.id) {
       Handle(leader, *DecodeMessage(bytes));
-    } else if (peers_->VersionOf(leader) >= VersionOfMessage(bytes)) {
+    } else if (leader != 0) {
       transport_->Send(leader, Transport::Priority::kUrgent, std::move(bytes));
     }
   }
@@ -269,7 +264,6 @@ void RootLoop::ShareLinks() {
 // ---- periodic work ------------------------------------------------------------------------------
 
 void RootLoop::DoPeriodicWork() {
-  CheckJobQueues();
   const bool engine_hangs = parts_->raft->health().condition == Condition::kEngineHangs;
   if (std::exchange(engine_hung_, engine_hangs) && !engine_hangs) {
     for (const Member& member : parts_->group.members().members)
@@ -320,23 +314,10 @@ void RootLoop::AskToRejoin() {
                                                          : damage.error().message()});
   }
   const NodeId leader = parts_->group.state().leader;
-  if (leader != context_.id && peers_->VersionOf(leader) > kFirstVersion)
-    peers_->Send(leader, rejoin_.request());
-}
-
-void RootLoop::CheckJobQueues() {
-  const Membership& members = parts_->group.members();
-  const bool waits = !members.members.empty() && members.version < kReceiptsVersion &&
-                     context_.service.jobs.options.is_on();
-  if (std::exchange(job_queues_wait_, waits) || !waits) return;
-  context_.logger.Warning(
-      fmt::format("job-queues waits for cluster version {}, so pops get no receipts until all "
-                  "members run this release",
-                  kReceiptsVersion));
+  if (leader != context_.id && leader != 0) peers_->Send(leader, rejoin_.request());
 }
 
 void RootLoop::Describe(ClusterStatus& status) const {
-  status.job_queues_wait = job_queues_wait_;
   for (auto& [name, value] :
        context_.shard.stored_options.ValuesFrom(service::StoredOptions::Source::kRecord))
     status.stored_options.push_back({std::move(name), std::move(value)});

@@ -107,8 +107,6 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
   // Starts the transport's threads once the shards use the links.
   void ShareLinks();
   void UpdateTargets();
-  // Notes whether the option job-queues waits for the cluster version, and logs when that begins.
-  void CheckJobQueues();
   bool WantsToRejoin() const;
   void AskToRejoin();
 
@@ -125,7 +123,6 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
 
   std::uint64_t periodic_at_ = 0;  // is used until the node knows its cluster
   bool engine_hung_ = false;       // at the latest periodic work
-  bool job_queues_wait_ = false;
   std::vector<Transport::Target> targets_;
   std::vector<NodeId> banned_;
 };

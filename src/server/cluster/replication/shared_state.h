@@ -117,7 +117,6 @@ struct SequencerState {
   std::atomic<std::uint64_t> written_index{0};  // of the last applied entry that has a batch
   std::atomic<std::uint64_t> applied_term{0};
   std::atomic<std::uint64_t> applied_time_ms{0};
-  std::atomic<std::uint32_t> applied_version{0};  // the cluster version
   std::atomic<std::uint64_t> forwards{0};
   ProgressMark progress;
   std::atomic<bool> awaits_barrier{false};

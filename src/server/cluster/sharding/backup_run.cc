@@ -90,15 +90,9 @@ class BackupRun {
 
   // Stores the data key before any upload, so that a node without the key file refuses its part.
   Status PrepareEncryption() const {
-    constexpr std::uint32_t kEncryptionVersion = 3;
     const archive::KeySource keys = archive::KeysFromFile(
         context_.service.environment.file_system(), context_.service.settings.archive_key_file);
     if (!keys) return OkStatus();
-    if (context_.root.members().version < kEncryptionVersion) {
-      return service::InvalidArgument(fmt::format(
-          "an encrypted backup needs cluster version {}: finish the upgrade of all nodes",
-          kEncryptionVersion));
-    }
     ASSIGN_OR_RETURN(const archive::KeyFile file, keys());
     RETURN_IF_ERROR(archive::EstablishDataKey(*store_, file, std::nullopt));
     return OkStatus();

@@ -89,9 +89,8 @@ cluster::ShardsReport MakeOwnReport(const ShardingContext& context, const Holdin
                                .zone = context.service.settings.zone,
                                .cluster_address = context.cluster_address,
                                .free_bytes = holdings.free_bytes,
-                               .replicas_max = ReplicasMax(context.service.settings)};
-  if (context.root.status()->version >= cluster::kDiskSizeVersion)
-    report.disk_bytes = holdings.disk_bytes;
+                               .replicas_max = ReplicasMax(context.service.settings),
+                               .disk_bytes = holdings.disk_bytes};
   if (!map.IsRetired(cluster::kRootShard)) {
     report.replicas.push_back(ReportOfSealedRoot(context.root));
     if (holdings.split.contains(cluster::kRootShard)) report.sealed.push_back(cluster::kRootShard);
@@ -222,7 +221,7 @@ std::uint64_t Coordinator::Iterate(const Input& input) {
 
 void Coordinator::OnNodeEvent(const LinkEvent& event) {
   if (event.what == LinkEvent::What::kLinkUp) {
-    if (event.node == map_.self() || event.peer.version < cluster::kShardsVersion) return;
+    if (event.node == map_.self()) return;
     linked_.insert(event.node);
     full_report_at_ = 0;
     NoteLocalChange();  // The node needs a report at once.
@@ -357,7 +356,7 @@ void Coordinator::ShareOptions() {
     const OptionsNotice notice{open->shard().stored_options.ValuesFrom(kStoredByCluster)};
     if (notice.values.empty()) continue;
     context_.service.shard().stored_options.Merge(kStoredByCluster, notice.values);
-    if (!leads || !open->replica().allows_receipts()) return;
+    if (!leads) return;
     const std::string encoded = EncodeNodeMessage(notice);
     for (const NodeId node : linked_) SendToNode(links_, node, encoded);
   }

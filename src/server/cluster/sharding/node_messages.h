@@ -82,8 +82,7 @@ struct BackupReply {
   }
 };
 
-// The leader of one shard tells all nodes the options that the shard has stored. It needs cluster
-// version 3.
+// The leader of one shard tells all nodes the options that the shard has stored.
 struct OptionsNotice {
   std::vector<service::OptionValue> values;
 
@@ -91,7 +90,7 @@ struct OptionsNotice {
   static void Fields(auto& self, auto& visit) { visit(self.values); }
 };
 
-// Stands for a report that equals the sender's previous one. It needs cluster version 3.
+// Stands for a report that equals the sender's previous one.
 struct Heartbeat {
   std::uint32_t checksum = 0;  // the CRC-32C of that report's message
 
@@ -101,8 +100,6 @@ struct Heartbeat {
 
 // A node tells all nodes how many slots it serves (see readiness.h).
 struct ServingNotice {
-  static constexpr std::uint32_t kVersion = 3;  // The receiver needs this protocol version.
-
   std::uint64_t slots = 0;
 
   friend bool operator==(const ServingNotice&, const ServingNotice&) = default;

@@ -110,7 +110,6 @@ void Observer::Update(const ShardMap& map, const LocalReplica* local) {
     client_.OnGap({UINT64_MAX, UINT64_MAX});
     return Seal({cluster::LowerChildOf(number), cluster::UpperChildOf(number)});
   }
-  if (map.cluster_version() >= cluster::NameFilters::kVersion) subscription_.AllowFilters();
   if (map.IsBeingCreated(number)) served_at_ = context_.Now();  // A split only delays requests.
   const std::shared_ptr<service::Shard> replica = local != nullptr ? local->shard : nullptr;
   has_changed_ = std::exchange(route_.replica, replica) != replica || has_changed_;

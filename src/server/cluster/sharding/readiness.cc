@@ -49,7 +49,7 @@ std::uint64_t Readiness::SlotsServedBy(const cluster::MemberStatus& other) const
   if (node == nullptr || !node->live || node->id == map_.self()) return 0;
   if (const auto notice = heard_.find(node->id); notice != heard_.end())
     return notice->second.slots;
-  // A node of version 2 sends no notices, and is ready only if it reaches every leader.
+  // Without a recent notice, a node that is ready counts as reaching every leader.
   if (other.report && other.report->health && !other.report->health->ready) return 0;
   std::uint64_t slots = 0;
   for (const auto& [number, shard] : map_.shards()) {
@@ -65,8 +65,7 @@ void Readiness::Announce(const cluster::ClusterStatus& root, std::uint64_t slots
   sent_ = {slots, now};
   const std::string encoded = EncodeNodeMessage(ServingNotice{slots});
   for (const cluster::MemberStatus& other : root.members) {
-    if (other.member.id != root.self && other.report &&
-        other.report->protocol_version >= ServingNotice::kVersion)
+    if (other.member.id != root.self && other.report)
       SendToNode(context_.root.links(), other.member.id, encoded);
   }
 }
@@ -78,8 +77,7 @@ void Readiness::Update(const Observers& observers) {
                 [&](const auto& notice) { return now - notice.second.at > context_.StallNanos(); });
   const bool is_removed = root->role == cluster::Role::kRemoved;
   const std::uint64_t slots = is_removed ? 0 : OwnSlots(*root, observers);
-  if (context_.version >= ServingNotice::kVersion)
-    Announce(*root, context_.service.stopping ? 0 : slots);
+  Announce(*root, context_.service.stopping ? 0 : slots);
 
   const auto serves_more = [&](const auto& other) { return SlotsServedBy(other) > slots; };
   if (slots > 0 && std::ranges::none_of(root->members, serves_more)) Extend();

@@ -87,11 +87,6 @@ Status ShardAdmin::CheckBeforeSharding() const {
   const std::shared_ptr<const cluster::ClusterStatus> status = context_.root.status();
   if (status->leader == 0 || status->members.empty())
     return service::TryAgain("this node has no leader; see: beach cluster status");
-  if (status->version < cluster::kShardsVersion) {
-    return InvalidArgument(fmt::format(
-        "sharding needs cluster version {}, but this cluster has version {}; upgrade all nodes",
-        cluster::kShardsVersion, status->version));
-  }
   const std::shared_ptr<Db> db = context_.service.shard().db.Current();
   const std::uint64_t bytes = cluster::SizeOfDatabase(*db);
   for (const cluster::MemberStatus& member : status->members)

@@ -292,7 +292,7 @@ bool ShardMap::RefreshLeader(Shard& shard) const {
     }
     if (replica->leader == member.node) leader = member.node;
     const Node* followed = FindNode(replica->leader);
-    // A replica of version 2 also names a leader that it no longer hears.
+    // A leader counts as unheard only while one of its followers still hears it.
     if (replica->leader != 0 && replica->condition != cluster::Condition::kNoLeader &&
         (followed == nullptr || !followed->live))
       unheard_leader = replica->leader;

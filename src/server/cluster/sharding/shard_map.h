@@ -97,7 +97,6 @@ class ShardMap {
 
   cluster::NodeId self() const { return self_; }
   std::uint64_t now() const { return now_; }  // of the latest Refresh
-  std::uint32_t cluster_version() const { return root_.version; }
   const cluster::ShardingSettings& settings() const { return settings_; }
   const cluster::LinkTable& links() const { return links_; }
   const Outages& outages() const { return outages_; }

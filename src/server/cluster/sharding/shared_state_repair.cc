@@ -17,7 +17,7 @@ namespace beachdb::sharding {
 void SharedStateRepair::Advance(const ShardMap& map, std::uint64_t now) {
   now_ = now;
   const std::shared_ptr<const service::ShardView> view = service_.shard_view();
-  if (view == nullptr || !OrdersSharedState(service_)) return;
+  if (view == nullptr) return;
   const service::ShardRoute& first = view->RouteOf(0);
   const ShardMap::Shard* const led = map.FindShard(first.number);
   if (led == nullptr || led->leader != map.self() || first.replica == nullptr) return Reset();

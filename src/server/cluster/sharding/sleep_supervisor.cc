@@ -40,7 +40,6 @@ Status WriteProbe(const service::Shard& root) {
 
 void SleepSupervisor::Advance(const Holdings& holdings) {
   const std::shared_ptr<const cluster::ClusterStatus> root = context_.root.status();
-  if (root->version < cluster::kSleepVersion) return;
   Readings readings = Read(*root, holdings);
   const bool has_changed = !readings.IsCloseTo(readings_);
   if (has_changed) readings_ = std::move(readings);

@@ -24,18 +24,16 @@ std::uint64_t CheckedCursor(std::uint64_t position, std::uint64_t seed) {
 
 }  // namespace
 
-MemberCursor::MemberCursor(const Metadata& metadata, std::uint64_t number, Form form)
-    : form_(form), seed_(metadata.seed) {
+MemberCursor::MemberCursor(const Metadata& metadata, std::uint64_t number) : seed_(metadata.seed) {
   if (number == 0) return;
   position_ = number % (std::uint64_t{1} << kKeptPositionBits) << kZeroBitsOfCursor;
   if (number == CheckedCursor(position_, seed_)) return;
   seed_ = kRestartedSeed;
-  if (number == CheckedCursor(position_, seed_)) return;
-  position_ = form == Form::kPosition && number >> kPositionBits == 0 ? number : 0;
+  if (number != CheckedCursor(position_, seed_)) position_ = 0;
 }
 
 std::uint64_t MemberCursor::NumberFor(std::uint64_t next) const {
-  return next == 0 || form_ == Form::kPosition ? next : CheckedCursor(next, seed_);
+  return next == 0 ? next : CheckedCursor(next, seed_);
 }
 
 }  // namespace beachdb::types

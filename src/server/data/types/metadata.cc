@@ -8,7 +8,7 @@ namespace {
 // This bit of the type byte says that the extensions follow. It also makes the engine set a feature
 // bit (see WriteBatch::PutMarked).
 constexpr unsigned kExtendedBit = 0x80;
-// A type byte with both of these bits sets the feature bit that release 0.4.0 lacks.
+// A type byte with both of these bits makes the engine set a second feature bit.
 constexpr unsigned kVersion3Bits = 0xc0;
 
 constexpr char Version3Byte(Type type) {
@@ -57,15 +57,11 @@ bool HasExtensions(std::string_view bytes) {
          HasReliableQueues(bytes);
 }
 
-bool NeedsClusterVersion3(std::string_view bytes) {
-  return !bytes.empty() && static_cast<unsigned char>(bytes.front()) >= kVersion3Bits;
-}
-
 bool HasReliableQueues(std::string_view bytes) { return bytes.starts_with(kReliableStreamByte); }
 
 std::optional<Type> TypeOfMetadata(std::string_view bytes) {
   if (bytes.empty()) return std::nullopt;
-  if (NeedsClusterVersion3(bytes)) {
+  if (static_cast<unsigned char>(bytes.front()) >= kVersion3Bits) {
     for (const Type type : {Type::kStream, Type::kJson, Type::kBloom}) {
       if (bytes.front() == Version3Byte(type)) return type;
     }

@@ -20,18 +20,18 @@ enum class Type : std::uint8_t {
   kSortedSet,
   kStream,
   kString,
-  // Release 0.4.0 does not know the following types. They have no extensions.
+  // The following types have no extensions.
   kJson,
   kBloom,
 };
 
-// The layouts that release 0.3.0 does not know. The numbers are stored, as bits.
+// The additions to the basic layouts. The numbers are stored, as bits.
 enum Extension : std::uint8_t {
   kLongNames = 1,        // A field or member is too long to be part of a key.
   kFieldTtls = 2,        // Fields of the hash have TTLs.
   kStringChunks = 4,     // The body holds the chunks of a string. Every Type::kString has this bit.
   kDeferredRemoval = 8,  // The body holds records of removed elements, or the index of a stream.
-  // The stream has producers, or a group with a queue. Release 0.4.0 does not know this layout.
+  // The stream has producers, or a group with a queue.
   kReliableQueues = 16,
 };
 inline constexpr std::uint8_t kKnownExtensions =
@@ -69,8 +69,6 @@ std::optional<Type> TypeOfMetadata(std::string_view bytes);
 bool HasExtensions(std::string_view bytes);
 // Returns whether encoded metadata has kReliableQueues, without decoding the rest.
 bool HasReliableQueues(std::string_view bytes);
-// Returns whether encoded metadata has a type or a layout that release 0.4.0 does not know.
-bool NeedsClusterVersion3(std::string_view bytes);
 // Returns false if the encoded metadata certainly does not have the body `id`. Metadata that cannot
 // be decoded may have any body.
 bool MayHaveBody(std::string_view bytes, std::uint64_t id);

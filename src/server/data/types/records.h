@@ -78,9 +78,6 @@ class Records {
 
   virtual Random& random() = 0;
   virtual InlineLimits inline_limits() const = 0;
-  // Returns whether metadata with an Extension may be written. It may not while a member of the
-  // cluster runs a release that cannot read it.
-  virtual bool may_extend() const { return true; }
   // Returns a list in which a pop can leave members of the body `id` for the next few commands, or
   // null if there is no such place. The list is only a hint, and may be emptied at any time.
   virtual std::vector<std::string>* PopCandidates(std::uint64_t /*id*/) { return nullptr; }

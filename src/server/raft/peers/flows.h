@@ -67,8 +67,6 @@ class FlowHandler {
   virtual void OfferChannel(std::unique_ptr<Channel>& channel) = 0;
 };
 
-inline constexpr std::uint32_t kSideConnectionsVersion = 3;
-
 struct FlowOptions {
   FlowHandler* handler = nullptr;
   // The number of side connections (see side_connections.h) that this node offers for each link,

@@ -30,7 +30,6 @@ inline constexpr std::size_t kHeaderSize = 12;
 inline constexpr std::size_t kPayloadMax = 64u << 10;
 inline constexpr std::size_t kHandshakePayloadMax = 2u << 10;
 inline constexpr std::size_t kAddressMax = 300;
-inline constexpr std::uint32_t kOldestVersion = 1;
 
 enum class FrameType : std::uint8_t {
   kHello = 1,

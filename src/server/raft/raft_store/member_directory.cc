@@ -93,8 +93,7 @@ Result<NodeIdentity> FoundCluster(const std::string& directory, const Options& o
       old.cluster != 0 && !has_peers ? old.time_ms : std::max(old.time_ms, wall_ms);
   ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(db));
   RETURN_IF_ERROR(CreateMarker(environment.file_system(), directory, kLogPendingName));
-  // A leader of the first version would not delete the key.
-  const bool has_no_ttl = !has_keys && old.cluster == 0 && version > kFirstVersion;
+  const bool has_no_ttl = !has_keys && old.cluster == 0;
   RETURN_IF_ERROR(has_no_ttl ? db.Put(kNoTtlKey, "") : db.Delete(kNoTtlKey));
   RETURN_IF_ERROR(
       WriteAppliedState(db, {identity.cluster, {db.AppliedIndex() + 1, 1}, time_ms, members}));

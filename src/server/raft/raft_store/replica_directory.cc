@@ -126,11 +126,11 @@ Status MakeRestoredDirectory(const ReplicaDirectory& replica, const Layout& layo
   // A key that has expired must not reappear.
   const std::uint64_t time_ms = std::max(old.time_ms, environment.clock().WallMicros() / 1000);
   const Membership members{
-      {Member{replica.node, true, {}, kFirstGeneration}}, kShardsVersion, kFirstGeneration};
+      {Member{replica.node, true, {}, kFirstGeneration}}, kOldestVersion, kFirstGeneration};
   const AppliedState state{replica.cluster, start, time_ms, members,
                            ShardRecord{replica.shard, layout, start.index}};
   RETURN_IF_ERROR(StoreFirstState(environment, replica, db, state));
-  return FinishReplica(environment.file_system(), replica, db, kShardsVersion);
+  return FinishReplica(environment.file_system(), replica, db, members.version);
 }
 
 Status LinkReplicaDirectory(FileSystem& fs, const std::string& from, const std::string& to) {

@@ -73,13 +73,6 @@ Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,
   return parsed;
 }
 
-types::MemberCursor MemberCursorOf(const Call& call, const types::Collection& collection,
-                                   std::uint64_t number) {
-  using enum types::MemberCursor::Form;
-  // The checked form has the same cluster version as receipts.
-  return {collection.metadata, number, call.shard().log.allows_receipts() ? kChecked : kPosition};
-}
-
 Result<bool> MatchesPattern(Call& call, std::string_view pattern, std::string_view name) {
   constexpr std::uint64_t kStepsPerCheck = 4096;
   for (protocol::GlobMatcher matcher(pattern, name);;) {

@@ -9,7 +9,6 @@
 #include "service/call.h"
 #include "service/scan_arguments.h"
 #include "types/collection.h"
-#include "types/member_cursor.h"
 
 namespace beachdb::service {
 
@@ -47,10 +46,6 @@ struct MemberScanOptions {
 // such as "novalues", or empty if the command has none.
 Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,
                                                  std::string_view names_only_flag);
-
-// Decodes the cursor that a client has sent for the collection.
-types::MemberCursor MemberCursorOf(const Call& call, const types::Collection& collection,
-                                   std::uint64_t number);
 
 // Returns whether `name` matches the glob pattern, and counts the cost against the work limit.
 Result<bool> MatchesPattern(Call& call, std::string_view pattern, std::string_view name);

@@ -82,8 +82,7 @@ Status ConfigGet(Call& call) {
     if (call.user().admin && !setting.is_confidential() && is_wanted(setting.name))
       options.emplace(setting.name, OptionInForce(call, setting));
   }
-  // The root has no current value before cluster version 3. A request for this option alone runs on
-  // a shard.
+  // The shards store this option, and a request for it alone runs on one of them.
   if (call.service.is_sharded() && !call.shard().layout) options.erase(kEventsOption);
   call.reply.Map(options.size());
   for (const auto& [name, value] : options) call.reply.Bytes(name).Bytes(value);

@@ -19,10 +19,6 @@ using cluster::Condition;
 using cluster::IdText;
 using cluster::MemberStatus;
 
-// A member of protocol version 1 does not report a backlog, so its lag is compared with this limit.
-// Reports are up to 100 ms old, so the members of a busy cluster always seem to lag a little.
-constexpr std::uint64_t kVoterLagMax = 10'000;  // log entries
-
 class ClusterDiagnoser {
  public:
   ClusterDiagnoser(const ClusterStatus& status, const cluster::ShardingStatus* sharding)
@@ -141,7 +137,7 @@ class ClusterDiagnoser {
   void ExplainSilence(const MemberStatus& member) {
     if (IsDraining(member))
       return Add("{} is silent, and its replicas are being replaced.", Subject(member));
-    // In a sharded cluster, `remove` also works without a new node, and on nodes of version 2.
+    // In a sharded cluster, `remove` also works without a new node.
     const std::string remedy =
         fmt::format("`beach cluster {} {}`", sharding_ != nullptr ? "remove" : "replace",
                     IdText(member.member.id));
@@ -149,13 +145,9 @@ class ClusterDiagnoser {
       if (!other.live || AddressesOf(other).peer != AddressesOf(member).peer) continue;
       return Add(
           "{} is silent, and member {} now uses its address, so its data directory was probably "
-          "wiped. {} {}.",
-          Subject(member), IdText(other.member.id),
-          status_.version > cluster::kFirstVersion
-              ? "The new member removes the old one by itself once it is a voter. Only if that "
-                "does not happen, run"
-              : "To remove the old member, run",
-          remedy);
+          "wiped. The new member removes the old one by itself once it is a voter. Only if that "
+          "does not happen, run {}.",
+          Subject(member), IdText(other.member.id), remedy);
     }
     Add("{} has been silent for {} s{}. Start it or repair the network. If it is lost for good, "
         "start a new node with --cluster join and run {}.",
@@ -215,10 +207,6 @@ class ClusterDiagnoser {
     } else if (!member.member.voter) {
       Add("{} is a learner and is {} entries behind. It becomes a voter when it has caught up. If "
           "the lag does not shrink, check its disk and its network.",
-          Subject(member), lag);
-    } else if (member.report && !member.report->health && lag > kVoterLagMax) {
-      Add("{} is {} entries behind, so reads on it are slow. If the lag does not shrink, check its "
-          "disk and its network.",
           Subject(member), lag);
     } else if (!member.report && member.member.id != status_.self) {
       AddCondition(member, Condition::kStarting);
@@ -308,11 +296,6 @@ class ClusterDiagnoser {
       Add("The members support different protocol versions (version {}). Finish the upgrade by "
           "restarting the older members with the new beachd, one at a time.",
           versions);
-    }
-    if (status_.job_queues_wait) {
-      Add("The option job-queues waits for cluster version {}, so a failure can still lose popped "
-          "jobs. The version rises when all members are live and run this release.",
-          cluster::kReceiptsVersion);
     }
   }
 

@@ -83,8 +83,7 @@ NewSpanning NewOnEveryShard(const SpanningContext& context);
 NewSpanning NewScriptManagement(const SpanningContext& context);
 
 // spanning_shared.cc
-// Changes the functions or the stored options. Before cluster version 3, each shard runs the
-// command.
+// Changes the functions or the stored options.
 NewSpanning NewSharedChange(const SpanningContext& context);
 
 // spanning_scan.cc

@@ -13,7 +13,6 @@
 #include "service/errors.h"
 #include "service/keyspace.h"
 #include "service/scan_arguments.h"
-#include "service/sharded/shared_state.h"
 
 namespace beachdb::service {
 namespace {
@@ -92,7 +91,7 @@ class SumOfShards final : public OneRoundCommand {
 // Replies with the string that all shards reply, such as OK or the digest of a script.
 class SameOnShards final : public OneRoundCommand {
  public:
-  // With kAny, a shard may reject the request because it lacks the script or library.
+  // With kAny, a shard may reject the request because it lacks the script.
   enum class Needed : std::uint8_t { kAll, kAny };
   SameOnShards(const SpanningContext& context, Needed needed)
       : OneRoundCommand(context), needed_(needed) {}
@@ -228,9 +227,7 @@ NewSpanning NewOnEveryShard(const SpanningContext& context) {
 
 NewSpanning NewScriptManagement(const SpanningContext& context) {
   const std::string subcommand = protocol::Lower(ArgumentsOf(context)[1]);
-  // Before cluster version 3, FUNCTION DELETE completes a change that has failed on some shards.
-  if (subcommand == "show" || (subcommand == "delete" && !OrdersSharedState(context.service)))
-    return MakeSpanning<SameOnShards>(context, SameOnShards::Needed::kAny);
+  if (subcommand == "show") return MakeSpanning<SameOnShards>(context, SameOnShards::Needed::kAny);
   if (subcommand == "load" || subcommand == "flush" || subcommand == "restore" ||
       subcommand == "delete")
     return CommandOf(context).spec->name == "function" ? NewSharedChange(context)

@@ -96,8 +96,7 @@ class SharedChange final : public SpanningCommand {
 }  // namespace
 
 NewSpanning NewSharedChange(const SpanningContext& context) {
-  return OrdersSharedState(context.service) ? MakeSpanning<SharedChange>(context)
-                                            : NewOnEveryShard(context);
+  return MakeSpanning<SharedChange>(context);
 }
 
 }  // namespace beachdb::service

@@ -139,8 +139,7 @@ Status Call::Run() {
   // The client could not use an element that it took now.
   if (index_ == wait.command && wait.end == WaitEnd::kStopping) return EndWait();
   if (wait.is_peer_lost && pipeline.WaitMsAt(index_)) return EndWait();
-  if ((command.spec->has(kPops) || command.spec->has(kScripting)) && shard().job_options.is_on() &&
-      shard().log.allows_receipts())
+  if ((command.spec->has(kPops) || command.spec->has(kScripting)) && shard().job_options.is_on())
     return RunWithReceipt();
   return RunHandler(BytesOfAdjacent(args));
 }
@@ -460,27 +459,9 @@ Status Call::CheckValueSize(std::uint64_t bytes) const {
   return AsLimit(service::CheckValueSize(service, bytes));
 }
 
-Status Call::RequireExtensions() const {
-  if (shard().log.allows_extensions()) return OkStatus();
-  return LimitExceeded(
-      "this write needs cluster version 2: upgrade all members of the cluster to release 0.4.0");
-}
-
-Status Call::RequireVersion3(std::string_view features) const {
-  // The status shows the version of the root, which rises a moment before that of a shard.
-  if (shard().log.allows_receipts() || service.shard().log.allows_receipts()) return OkStatus();
-  return LimitExceeded(fmt::format("{} need cluster version 3; upgrade all nodes", features));
-}
-
 Status Call::Put(std::string_view key, Value value) {
   if (value.expires_at_ms != 0 && value.expires_at_ms <= evaluator_.now_ms_) return Delete(key);
   if (!value.is_metadata) RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
-  if (value.is_metadata && types::NeedsClusterVersion3(value.bytes)) {
-    RETURN_IF_ERROR(RequireVersion3(types::HasReliableQueues(value.bytes)
-                                        ? "idempotent producers, CLAIM and XNACK"
-                                        : "JSON documents and Bloom filters"));
-  }
-  if (value.is_metadata && types::HasExtensions(value.bytes)) RETURN_IF_ERROR(RequireExtensions());
   // The sweeper changes only what no client can see, so its writes do not concern WATCH.
   const bool is_cleanup = value.is_metadata && command.spec->name == "beach.sweep";
   return Write(

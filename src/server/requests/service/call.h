@@ -206,12 +206,6 @@ class Call {
   Status Grow(Charge& charge, std::size_t more);
   Status Reserve(std::size_t bytes);
   Status CheckValueSize(std::uint64_t bytes) const;
-  // Returns an error while a member of the cluster cannot read the records that release 0.3.0 does
-  // not know. Put checks this for metadata.
-  Status RequireExtensions() const;
-  // Works like RequireExtensions, for the records that release 0.4.0 does not know. `features`
-  // names them in the plural.
-  Status RequireVersion3(std::string_view features) const;
 
   // These functions write a reply and return OK, so that a handler can end with `return
   // call.ReplyOk();`.

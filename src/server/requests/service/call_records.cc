@@ -150,8 +150,6 @@ bool CallRecords::is_snapshot() const {
   return !call_.in_turn() && evaluator_.snapshot() != nullptr;
 }
 
-bool CallRecords::may_extend() const { return call_.shard().log.allows_extensions(); }
-
 Random& CallRecords::random() { return evaluator_.random(); }
 
 types::InlineLimits CallRecords::inline_limits() const {

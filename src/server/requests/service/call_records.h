@@ -40,7 +40,6 @@ class CallRecords final : public types::Records {
   Status Hold(std::size_t bytes) override;
   Random& random() override;
   types::InlineLimits inline_limits() const override;
-  bool may_extend() const override;
   std::vector<std::string>* PopCandidates(std::uint64_t id) override;
   types::BodyCache* body_cache() override;
   bool is_snapshot() const override;

@@ -37,23 +37,12 @@ bool NamesStoredOption(std::string_view word) {
 
 const Setting& SettingNamed(std::string_view name) { return *FindSetting(name).value(); }
 
-Status CheckClusterVersion(const Call& call, std::string_view name, std::string_view value) {
-  if (call.service.cluster == nullptr) return OkStatus();
-  // The status shows the version of the root, which rises a moment before that of a shard.
-  const bool root_has_receipts = call.service.shard().log.allows_receipts();
-  const auto needs = [name](std::uint32_t version) {
-    return InvalidArgument(
-        fmt::format("{} needs cluster version {}; upgrade all nodes", name, version));
-  };
-  if (name.starts_with("stream-idmp") &&
-      call.service.cluster->status()->version < cluster::kStoredFlagsVersion)
-    return needs(cluster::kStoredFlagsVersion);
-  if (name != kEventsOption && !call.shard().log.allows_receipts() && !root_has_receipts)
-    return needs(cluster::kReceiptsVersion);
-  if (name == kEventsOption && (ParseEventClasses(value).value_or(0) & kOverwriteEvents) != 0 &&
-      !root_has_receipts)
-    return InvalidArgument("the event classes o and c need cluster version 3; upgrade all nodes");
-  return OkStatus();
+Status CheckClusterVersion(const Call& call, std::string_view name) {
+  if (call.service.cluster == nullptr || !name.starts_with("stream-idmp") ||
+      call.service.cluster->status()->version >= cluster::kStoredFlagsVersion)
+    return OkStatus();
+  return InvalidArgument(fmt::format("{} needs cluster version {}; upgrade all nodes", name,
+                                     cluster::kStoredFlagsVersion));
 }
 
 // A full disk accepts these small records, because eviction is a remedy for it, and because a
@@ -103,7 +92,7 @@ Status WriteStoredOption(Call& call, const Setting& setting, const std::string& 
         fmt::format("the cluster stores {} for all nodes, so set {} with a command of its own",
                     setting.name, EscapeBytes(call.args[other])));
   }
-  RETURN_IF_ERROR(CheckClusterVersion(call, setting.name, value));
+  RETURN_IF_ERROR(CheckClusterVersion(call, setting.name));
   return WriteOptionRecord(call, setting.name, value);
 }
 

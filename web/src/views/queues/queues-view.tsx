@@ -23,12 +23,6 @@ function Notices({ reply }: { reply: Queues }) {
           <code>--job-queues celery,sidekiq</code>. Your jobs must then be safe to run twice.
         </Notice>
       )}
-      {reply.state === "waiting" && (
-        <Notice tone="warning" title="Receipts wait for cluster version 3">
-          Pops get no receipts yet, so a failure can lose their jobs. Finish the upgrade of all
-          nodes. <code>beach cluster status --json</code> shows the cluster version.
-        </Notice>
-      )}
       {!reply.leads && (
         <Notice tone="info" title={`This node does not lead ${group}`}>
           The lengths and the open receipts come from its own copy, which may lag. Only the leader

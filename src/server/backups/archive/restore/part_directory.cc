@@ -96,7 +96,7 @@ cluster::AppliedState StateOfRestoredRoot(const RestoredNode& node,
                            cluster::UpperChildOf(cluster::kRootShard)};
   settings.parts.front().owner = node.node;
   cluster::Membership members{
-      {cluster::Member{node.node, true, {}}}, cluster::kShardsVersion, 0, std::move(settings)};
+      {cluster::Member{node.node, true, {}}}, cluster::kOldestVersion, 0, std::move(settings)};
   return {node.cluster,
           {1, 1},
           time_ms,
@@ -176,7 +176,7 @@ Result<PartReport> RestorePartFromArchive(objects::ObjectStore& store, const Tim
   RETURN_IF_ERROR(cluster::WriteNodeIdentity(fs, directory,
                                              {.node = node.node,
                                               .cluster = node.cluster,
-                                              .version = cluster::kShardsVersion,
+                                              .version = cluster::kOldestVersion,
                                               .sharded = true}));
   RETURN_IF_ERROR(target.Publish());
   return PartReport{std::move(node), std::move(total)};

@@ -60,8 +60,7 @@ Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint6
     forward.wait = {is_lost ? service::WaitEnd::kTimeout : wait.end.load(),
                     is_lost || wait.has_begun, wait.wanted.memo};
   forward.no_loop = pipeline->client.no_loop;
-  forward.no_touch = pipeline->client.no_touch &&
-                     pipeline->shard->service.cluster->status()->version >= CacheReport::kVersion;
+  forward.no_touch = pipeline->client.no_touch;
   return forward;
 }
 

@@ -52,18 +52,16 @@ void JoinRequests::AdoptPredecessor() {
     identity_.Set(&NodeIdentity::replaces, 0);
   const Member* const self = members.Find(context_.id);
   if (self == nullptr || members.Find(identity_.get().replaces) != nullptr) return;
-  // On a node of the first version, `cluster replace` would fail once the member is gone.
-  const bool may_replace = members.version > kFirstVersion;
   if (self->voter) {
     identity_.Set(&NodeIdentity::replaces, 0);
     const auto is_missing = [&](const Member& member) {
       return !peers_.IsLive(member.id) && !members.IsLeaving(member.id);
     };
-    if (!may_replace || std::ranges::none_of(members.members, is_missing))
+    if (std::ranges::none_of(members.members, is_missing))
       identity_.Set(&NodeIdentity::newcomer, false);
     if (!identity_.get().newcomer) return;
   }
-  const Member* const predecessor = may_replace ? FindPredecessor() : nullptr;
+  const Member* const predecessor = FindPredecessor();
   if (predecessor == nullptr) return;
   context_.service.logger.Info(
       fmt::format("this node has taken the place of the silent member {}, and will replace it",

@@ -76,10 +76,8 @@ Status Lobby::Open(ClusterId cluster) {
 
 void Lobby::Send(const PeerMessage& message) {
   const std::string bytes = EncodeMessage(message);
-  for (const auto& [node, peer] : linked_) {
-    if (std::min(peer.identity.version, context_.version) >= VersionOfMessage(bytes))
-      transport_->Send(node, Transport::Priority::kUrgent, bytes);
-  }
+  for (const auto& [node, peer] : linked_)
+    transport_->Send(node, Transport::Priority::kUrgent, bytes);
 }
 
 void Lobby::OnMessage(NodeId from, std::string_view bytes) {

@@ -210,10 +210,13 @@ std::uint32_t MembershipChanges::CommonVersion() const {
 void MembershipChanges::Advance() {
   const std::uint64_t caught_up = std::exchange(earlier_commit_, group_.state().commit);
   // A leader whose engine hangs may never get as far as leads(), and must still hand over.
-  if (HandOverIfOutranked() || !group_.leads()) return;
+  const bool hands_over = HandOverIfOutranked();
+  // The turns wait for kOldestVersion, so transfers that keep failing must not delay it.
+  if (!group_.leads() || (hands_over && group_.members().version >= kOldestVersion)) return;
 
   Membership next = group_.members();
-  next.version = std::max(next.version, CommonVersion());
+  // No node can link with an older version, so that one need not wait for silent members.
+  next.version = std::max({next.version, kOldestVersion, CommonVersion()});
   // A shard takes its addresses from the root's links, and a new revision would only delay moves.
   const bool is_root = context_.shard.number == kRootShard;
   for (Member& member : next.members) {

@@ -44,7 +44,7 @@ class MembershipChanges {
   // Returns the other voter with the best rank and the longest log, or 0 if none may take over.
   NodeId Successor(const LinkTable& links) const;
   // Returns the newest version that all members know. It is 0 while one of them is silent, because
-  // that member may come back with any release. A shard takes the version of the root.
+  // that member may come back with an older release. A shard takes the version of the root.
   std::uint32_t CommonVersion() const;
   // Starts a transfer, and returns true, if this node leads, and another voter has a better verdict
   // or has had better links for about two seconds.

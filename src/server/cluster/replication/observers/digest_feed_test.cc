@@ -230,7 +230,6 @@ TEST_F(DigestFeedTest, AFirstTrackingClientMissesNoKeyOfADigestInTransit) {
 TEST_F(DigestFeedTest, NewNamesMissNothingOfAFilteredDigestInTransit) {
   service::Tracker tracker(1, /*broadcast=*/false);
   service_.tracking->Add(tracker, /*no_loop=*/false, {});
-  subscription_.AllowFilters();
   Exchange();
   service_.channels.Add({.name = "other"}, 1);
   Apply({.messages = {{"other", "first"}, {"news", "second"}}});
@@ -251,7 +250,6 @@ TEST_F(DigestFeedTest, NewNamesMissNothingOfAFilteredDigestInTransit) {
 }
 
 TEST_F(DigestFeedTest, NamesThatChangeDuringEveryRoundTripDoNotStopTheDigests) {
-  subscription_.AllowFilters();
   for (std::size_t round = 0; round < 30; ++round) {
     Publish("hello");
     SendRequest();

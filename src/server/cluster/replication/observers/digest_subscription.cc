@@ -82,7 +82,7 @@ std::optional<Observe> DigestSubscription::TakeRequest() {
   request_.received_bytes = received_bytes_;
   if (needs_barrier) request_.barrier = barrier;
   request_.wanted_time_ms = wanted_ms > shared.sequencer.applied_time_ms ? wanted_ms : 0;
-  request_.filters = received_bytes_ == 0 ? wants_.Filters() : std::nullopt;
+  request_.filters = received_bytes_ == 0 ? std::optional(wants_.Filters()) : std::nullopt;
   requested_at_ = now;
   return request_;
 }

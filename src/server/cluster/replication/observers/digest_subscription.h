@@ -38,7 +38,6 @@ class DigestSubscription {
   // None is due while the source sleeps.
   bool IsCurrent() const;
 
-  void AllowFilters() { wants_.AllowFilters(); }
   // `source` may be 0, which pauses the subscription.
   void SetSource(NodeId source);
   void OnLinkChange(NodeId node);  // The digests that were under way are lost.

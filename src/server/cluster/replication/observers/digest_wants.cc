@@ -22,7 +22,6 @@ bool DigestWants::Update(Progress progress) {
   if (!client_.watches().empty()) all_keys_until_ = keys_until_;
   const bool wants_keys = now < keys_until_;
   bool has_changed = std::exchange(wants_keys_, wants_keys) != wants_keys;
-  if (!allows_filters_) return has_changed;
 
   service::Service& service = context_.service;
   if (channels_.IsOutdated(now)) channels_.latest = service.channels.Wanted(kChannel, now);
@@ -38,9 +37,8 @@ bool DigestWants::Update(Progress progress) {
   return has_changed;
 }
 
-std::optional<NameFilters> DigestWants::Filters() const {
-  if (!allows_filters_) return std::nullopt;
-  return NameFilters{channels_.Filter(), shard_channels_.Filter(), keys_.Filter()};
+NameFilters DigestWants::Filters() const {
+  return {channels_.Filter(), shard_channels_.Filter(), keys_.Filter()};
 }
 
 }  // namespace beachdb::cluster

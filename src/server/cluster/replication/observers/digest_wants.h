@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 
 #include "replication/forwarding/client_side.h"
 #include "replication/messages.h"
@@ -22,15 +21,13 @@ class DigestWants {
   DigestWants(const NodeContext& context, ClientSide& client)
       : context_(context), client_(client) {}
 
-  // Notes that every source understands filters.
-  void AllowFilters() { allows_filters_ = true; }
   // Follows the needs of the node's clients, and returns whether the wants have changed. If they
   // change before the source has answered the previous change, they include all names of that kind.
   // No rate of changes can therefore keep the observer from accepting digests.
   bool Update(Progress progress);
 
   bool wants_keys() const { return wants_keys_; }
-  std::optional<NameFilters> Filters() const;
+  NameFilters Filters() const;
 
  private:
   using Snapshot = std::shared_ptr<const service::WantedNames::Snapshot>;
@@ -48,7 +45,6 @@ class DigestWants {
 
   const NodeContext& context_;
   ClientSide& client_;
-  bool allows_filters_ = false;
   bool wants_keys_ = false;
   std::uint64_t keys_until_ = 0;
   std::uint64_t all_keys_until_ = 0;

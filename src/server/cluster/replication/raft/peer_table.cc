@@ -36,12 +36,10 @@ void PeerTable::SendToLinked(const PeerMessage& message) {
 }
 
 void PeerTable::SendReport(NodeId to, NodeReport report, const ClockReport& clock) {
-  // A node of version 1 would call the cluster unhealthy if it saw another version, and a rolling
-  // upgrade waits for a healthy status.
+  // A report has the version of its link, which tells the receiver how to read the options.
   report.protocol_version = std::min(report.protocol_version, peers_[to].version);
   // A node of version 3 would take the flags for the values in force, and compare them.
   if (report.protocol_version < kStoredFlagsVersion) report.options.clear();
-  if (report.protocol_version < 2) return Send(to, report);
   NodeHealth health = *std::exchange(report.health, std::nullopt);
   Send(to,
        HealthReport{std::move(report), std::move(health), peers_[context_.id].sync_nanos, clock});

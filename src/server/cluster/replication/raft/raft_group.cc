@@ -274,6 +274,7 @@ bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status
       !Check(log_->Reset(snapshot.position)))
     return false;
   members_ = snapshot.members;
+  node_file_space_ = OkStatus();  // The snapshot may have replaced an entry that was waiting.
   members_index_ = synced_commit_ = snapshot.position.index;
   life_ = snapshot.life();
   shard_record_ = snapshot.shard;
@@ -366,7 +367,8 @@ Status RaftGroup::StoreVote() {
 void RaftGroup::BeginPersist() {
   SharedState& shared = context_.shared;
   if (shared.failed) return;
-  // Release 0.4.0 refuses a directory of this version. The term must be durable before its entries.
+  // NODE must first stop the builds that would ignore the node log. The term must be durable before
+  // its entries.
   if (has_unsynced_entries_ && identity_.get().version >= kNodeLogVersion &&
       Vote{state().term, state().vote} == vote_->vote() && !shared.loop.low_on_space) {
     context_.output->FlushSoon(context_.shard.number);
@@ -424,10 +426,12 @@ void RaftGroup::SettleLog() {
   Check(log_->Settle());
 }
 
-void RaftGroup::ApplyMembers(const LogEntry& entry) {
+bool RaftGroup::ApplyMembers(const LogEntry& entry) {
   Result<Membership> next = DecodeMembers(*entry.payload);
-  if (!next.ok()) return context_.Fail(next.error());
-  if (!Check(identity_.RequireFormatsOf(*next))) return;
+  if (!next.ok()) return Check(next.error());
+  node_file_space_ = identity_.RequireFormatsOf(*next);
+  if (!node_file_space_.ok() && node_file_space_.error().code() == Code::kNoSpace) return false;
+  if (!Check(node_file_space_)) return false;
   if (next->version > members_.version)
     context_.logger.Info(fmt::format("the cluster version is now {}", next->version));
   const auto change = [this](Core::Change what, const Member& member, const char* text) {
@@ -452,6 +456,7 @@ void RaftGroup::ApplyMembers(const LogEntry& entry) {
   members_index_ = members_changed_at_ = entry.index;
   // A node that leads later appends its first entry after this change.
   if (state().role == CoreState::Role::kLeader) settling_ = {state().last_index + 1, state().term};
+  return true;
 }
 
 void RaftGroup::PassCommitted() {
@@ -469,7 +474,8 @@ void RaftGroup::PassCommitted() {
   while (bytes < kPassBytesMax && may_pass()) {
     Result<LogEntry> entry = log_->Read(passed_.index + 1);
     if (!entry.ok()) return context_.Fail(entry.error());
-    if (entry->kind == EntryKind::kMembers) ApplyMembers(*entry);
+    if (entry->kind == EntryKind::kMembers && !ApplyMembers(*entry) && !context_.shared.failed)
+      break;
     if (context_.shared.failed) return;
     const Result<ShardLife> life = LifeAfter(*entry, life_);
     if (!life.ok())
@@ -491,7 +497,7 @@ void RaftGroup::PassCommitted() {
     // restart with the old members, and might wait for a vote that the new members do not need.
     if (members_index_ >= entries.front().index) ProposeEmpty();
   }
-  has_backlog_ = may_pass();
+  has_backlog_ = may_pass() && node_file_space_.ok();
 
   if (entries.empty() && leadership() == passed_leadership_) return;
   const bool has_new_leader = std::exchange(passed_leadership_, leadership()) != leadership();

@@ -83,8 +83,9 @@ class RaftGroup {
   bool has_waiting_proposals() const { return !waiting_.empty(); }
   // Returns the size of the entries that were passed, but are not applied yet.
   std::uint64_t unapplied_bytes() const { return unapplied_bytes_; }
-  // Returns why the log has no room for new entries, if that is so.
-  const Status& log_space() const { return log_space_; }
+  // Returns why the disk has no room for new entries, or for the file NODE that a committed change
+  // of the members needs, if that is so.
+  const Status& log_space() const { return log_space_.ok() ? node_file_space_ : log_space_; }
   const ClusterCounters& counters() const { return counters_; }
 
   // Returns the length of a tick. It grows while the syncs of this node, or of a node that its
@@ -163,7 +164,8 @@ class RaftGroup {
   void Send(const RaftMessage& message);
   void SendKeepAlives();
   Status StoreVote();
-  void ApplyMembers(const LogEntry& entry);
+  // Returns false if the node has failed, or if the entry must wait for space for the file NODE.
+  bool ApplyMembers(const LogEntry& entry);
 
   const NodeContext& context_;
   GroupLinks& links_;
@@ -181,6 +183,7 @@ class RaftGroup {
   const Payload empty_payload_ = std::make_shared<const std::string>();
   std::deque<ProposedEntry> waiting_;
   Status log_space_;
+  Status node_file_space_;
   std::vector<Ready::ConfirmedRead> reads_;
   std::vector<NodeId> snapshot_needs_;
   bool wants_snapshot_ = false;

@@ -124,13 +124,12 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
     pacing_.NoteRead(from);
   } else if (const auto* reply = std::get_if<ReadReply>(&message)) {
     reads_.OnReply(*reply);
-  } else if (const auto* report = std::get_if<NodeReport>(&message)) {
-    OnReport(from, *report, nullptr);
   } else if (const auto* with_health = std::get_if<HealthReport>(&message)) {
     NodeReport complete = with_health->report;
     complete.health = with_health->health;
     peers_.NoteSyncTime(from, with_health->recent_sync_nanos);
-    OnReport(from, complete, &with_health->clock);
+    peers_.NoteReport(from, complete);
+    time_.OnReport(from, complete, with_health->clock);
   } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
     snapshots_.OnOffer(from, *offer);
   } else if (const auto* change = std::get_if<ChangeRequest>(&message)) {
@@ -139,11 +138,6 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
   } else if (const auto* refusal = std::get_if<ChangeRefusal>(&message)) {
     admin_.OnRefusal(*refusal);
   }
-}
-
-void RaftLoop::OnReport(NodeId from, const NodeReport& report, const ClockReport* clock) {
-  peers_.NoteReport(from, report);
-  time_.OnReport(from, report, clock);
 }
 
 // ---- the loop -----------------------------------------------------------------------------------
@@ -299,9 +293,7 @@ void RaftLoop::UpdateHealth() {
                              !shared.sequencer.apply_error.Get().ok();
   monitor_.Update(role(), identity_.get().awaits_peers);
   health_ = monitor_.health();
-  // A cluster of the first version may still return to a release that cannot read the mark.
-  if (health_.condition == Condition::kDamaged && group.members().version > kFirstVersion)
-    identity_.Set(&NodeIdentity::damaged, true);
+  if (health_.condition == Condition::kDamaged) identity_.Set(&NodeIdentity::damaged, true);
   status_.SetCondition(health_.condition, monitor_.keeps_up());
   // The clients of a sharded node do not need the root, so its report has the node's readiness.
   const service::Service& service = context_.service;

@@ -159,7 +159,6 @@ class RaftLoop {
 
   RaftLoop(Surroundings around, std::unique_ptr<RaftGroup> group);
 
-  void OnReport(NodeId from, const NodeReport& report, const ClockReport* clock);
   bool IsIdle() const;
   void Tick();
   void PostPeerEvents();

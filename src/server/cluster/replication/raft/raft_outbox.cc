@@ -88,13 +88,10 @@ void RaftOutbox::Transmit(const RaftMessage& message) {
 }
 
 void RaftOutbox::AnnounceCommit(NodeId to, std::uint64_t term, std::uint64_t index) {
-  const PeerIdentity* const peer = links_.IdentityOf(to);
-  if (peer == nullptr) return;
+  if (links_.IdentityOf(to) == nullptr) return;
   std::uint64_t& told = FollowerIn(to, term).told_commit;
   if (told >= index) return;
   told = index;
-  if (std::min(peer->version, context_.version) == kFirstVersion)
-    return Transmit({.type = kHeartbeat, .to = to, .term = term, .commit = index});
   links_.Send(to, GroupLinks::Priority::kUrgent, EncodeMessage(CommitNotice{term, index}));
 }
 

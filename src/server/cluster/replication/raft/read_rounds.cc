@@ -57,26 +57,11 @@ void ReadRounds::OnRequest(NodeId from, const ReadRequest& request) {
   if (leadership_.leader != context_.id) return;
   std::erase_if(waiting_, [from](const Waiter& waiter) { return waiter.node == from; });
   waiting_.push_back({from, request.number});
-  if (from == context_.id || peers_.VersionOf(from) != kFirstVersion ||
-      context_.shared.loop.time_term != leadership_.term)
-    return;
-  // A node of the first version reads at the logged time, which the leader must keep recent for it.
-  constexpr std::uint64_t kLagMsMax = 100;
-  const std::uint64_t now_ms = context_.shared.loop.ClusterMs(context_.TtlNow());
-  waiting_.back().time_ms_min = now_ms - kLagMsMax;
-  if (group_.passed_time_ms() >= now_ms - kLagMsMax / 2) return;
-  context_.shared.sequencer_inbox.Post(
-      [now_ms](SequencerInput& input) { input.wanted_time_ms = now_ms - kLagMsMax / 2; });
 }
 
 void ReadRounds::StartRound() {
   if (waiting_.empty() || !in_round_.empty() || !group_.leads()) return;
-  std::erase_if(waiting_, [this](const Waiter& waiter) {
-    const bool may_start = waiter.time_ms_min <= group_.passed_time_ms();
-    if (may_start) in_round_.push_back(waiter);
-    return may_start;
-  });
-  if (in_round_.empty()) return;
+  in_round_.swap(waiting_);
   round_number_ = ++last_number_;
   // A follower that is writing entries would answer only after its sync.
   const auto is_idle = [this](NodeId node) {

@@ -40,7 +40,6 @@ class ReadRounds {
   struct Waiter {
     NodeId node;
     std::uint64_t number;
-    std::uint64_t time_ms_min = 0;  // The round starts once a committed entry has this time.
   };
 
   void NoteLeadership();

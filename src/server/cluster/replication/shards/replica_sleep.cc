@@ -94,8 +94,8 @@ bool ReplicaSleep::IsQuiet() const {
   // A leader that is awake logs its time once per second, so the members must agree within that.
   constexpr std::uint64_t kQuietNanos = 500 * kMillisecond;
   return context_.Now() - active_at_ >= kQuietNanos &&
-         context_.shared.sleep_permit == SleepPermit::kGranted &&
-         group_.members().version >= kSleepVersion && raft_.IsAtRest() && !NeedsTimers(context_);
+         context_.shared.sleep_permit == SleepPermit::kGranted && raft_.IsAtRest() &&
+         !NeedsTimers(context_);
 }
 
 void ReplicaSleep::ConsiderSleep() {

@@ -137,7 +137,7 @@ void ShardChanges::OnChange(const ShardingChange& change) {
     return group_.ProposeMembers(std::move(next));
   }
   if (first_settings_) return AdvanceFirstSettings();
-  if (next.version < kShardsVersion || !AreAllLiveVoters()) return;
+  if (next.version < kOldestVersion || !AreAllLiveVoters()) return;
   first_settings_ = settings;
   hold_term_ = group_.state().term;
   context_.shared.hold.Begin(/*deadline=*/UINT64_MAX, [] {});

@@ -55,7 +55,6 @@ void SharedLinks::SetSenders(NodeId node, const Senders& senders) {
 
 // The senders change first, so that a receiver's answer to kLinkUp travels on the new link.
 void SharedLinks::OnLinkUp(const PeerIdentity& peer, const Senders& senders) {
-  if (std::min(peer.version, self().version) < kShardsVersion) return OnLinkDown(peer.node);
   SetSenders(peer.node, senders);
   receivers_.OnLinkUp(peer);
 }
@@ -67,7 +66,7 @@ void SharedLinks::OnLinkDown(NodeId peer) {
 
 bool SharedLinks::TakeMessage(std::size_t reader, const PeerIdentity& from,
                               std::string_view message) {
-  if (!message.starts_with(char{kShardFrameKind}) || from.version < kShardsVersion) return false;
+  if (!message.starts_with(char{kShardFrameKind})) return false;
   const std::optional<ShardFrame> frame = Decode<ShardFrame>(message.substr(1));
   if (frame) receivers_.Collect(reader, from.node, *frame);
   return frame.has_value();

@@ -73,20 +73,14 @@ void TimeKeeper::OnLinkUp(NodeId peer) {
   if (const auto found = reports_.find(peer); found != reports_.end()) found->second.sent_at = 0;
 }
 
-void TimeKeeper::OnReport(NodeId from, const NodeReport& report, const ClockReport* clock) {
+void TimeKeeper::OnReport(NodeId from, const NodeReport& report, const ClockReport& clock) {
   const std::uint64_t now_ms = MonotonicMs();
-  if (clock == nullptr) {
-    // In a cluster with such nodes, the time has always been the median of the system clocks.
-    reports_[from] = {
-        now_ms, now_ms, 0, report.wall_ms, {UINT64_MAX, report.wall_ms, report.wall_ms}};
-    return;
-  }
-  reports_[from] = {now_ms, std::min(clock->echo_ms, now_ms), clock->sent_at_ms, report.wall_ms,
-                    clock->estimate};
+  reports_[from] = {now_ms, std::min(clock.echo_ms, now_ms), clock.sent_at_ms, report.wall_ms,
+                    clock.estimate};
   // Until this node has an entry of the term, its log may end with a later time of an older leader.
-  if (clock->keeps_time && group_.leadership() == Leadership{report.term, from} &&
+  if (clock.keeps_time && group_.leadership() == Leadership{report.term, from} &&
       group_.passed().term == report.term) {
-    clock_.Follow({report.term, clock->estimate.now_ms, context_.TtlNow()});
+    clock_.Follow({report.term, clock.estimate.now_ms, context_.TtlNow()});
     clock_.MarkInStep();
   }
 }
@@ -146,13 +140,7 @@ void TimeKeeper::RequestEntry() {
   requested_at_index_ = group_.passed().index;
   request_again_at_ = now + 100 * kMillisecond;
   const TimeRequest request{std::min(wanted_ms, now_ms)};
-  if (leader == context_.id) {
-    OnRequest(request);
-  } else if (peers_.VersionOf(leader) > kFirstVersion) {
-    peers_.Send(leader, request);
-  } else {
-    context_.shard.log.RequestBarrier();  // Such a leader logs its time before it confirms reads.
-  }
+  leader == context_.id ? OnRequest(request) : peers_.Send(leader, request);
 }
 
 void TimeKeeper::OnRequest(const TimeRequest& request) const {

@@ -30,8 +30,7 @@ class TimeKeeper {
 
   // Returns the part of this node's report to `peer` that concerns time.
   ClockReport ReportFor(NodeId peer) const;
-  // `clock` is null for a node of the first protocol version, which sends only its system time.
-  void OnReport(NodeId from, const NodeReport& report, const ClockReport* clock);
+  void OnReport(NodeId from, const NodeReport& report, const ClockReport& clock);
   // Forgets the peer's monotonic clock, because its machine may have restarted.
   void OnLinkUp(NodeId peer);
   void OnRequest(const TimeRequest& request) const;

@@ -44,7 +44,7 @@ void HashRecords(const NodeContext& context, TaskThread& thread,
     for (const std::uint64_t part :
          {checksum.hash, Hash64(at.key()), Hash64(at.value()), at.expires_at_ms()})
       PutFixed64(record, part);
-    // Add nothing for other records, so that older releases compute the same hash for them.
+    // Replicas of different releases compare this hash, so its input must never change.
     if (at.marked()) record.push_back('m');
     checksum.hash = Hash64(record);
   }
@@ -74,7 +74,6 @@ void Applier::PublishState() {
   SharedState& shared = context_.shared;
   shared.sequencer.applied_term = state_.position.term;
   shared.sequencer.applied_time_ms = state_.time_ms;
-  shared.sequencer.applied_version = state_.members.version;
   shared.sequencer.applied_index = state_.position.index;
 }
 

@@ -127,13 +127,7 @@ void SpaceGuard::Restrict(service::Proposal& proposal) {
 
   const auto& loop = context_.shared.loop;
   proposal.failure = CheckFree(loop.reserve_bytes);
-  if (!proposal.failure.ok()) {
-    // A member of release 0.4.0 cannot apply the puts of a removal to a full disk, and they would
-    // block its later deletions.
-    using MayWrite = service::Proposal::MayWrite;
-    proposal.may_write =
-        context_.shard.log.allows_receipts() ? MayWrite::kRemovals : MayWrite::kDeletions;
-  }
+  if (!proposal.failure.ok()) proposal.may_write = service::Proposal::MayWrite::kRemovals;
   proposal.writes.refuses_jobs =
       service::GuardsJobQueues(context_.shard) && !CheckFree(2 * loop.reserve_bytes).ok();
   // A committed entry cannot be refused, so receipts and large moves get a share that surely fits.
@@ -218,10 +212,6 @@ LeaderTurns::Ttls LeaderTurns::ReadTtls() {
 bool LeaderTurns::ObserveClocks(std::uint64_t now, std::uint64_t time_ms) {
   const AppliedState& state = applier_.state();
   const std::uint64_t read_ms = context_.shared.loop.DateMs(now);
-  if (state.members.version < kDatesVersion) {
-    previous_date_ms_ = read_ms;
-    return false;
-  }
   if (!clocks_) {
     clocks_.emplace(applier_.db(), context_.logger).ContinueAfterDate(previous_date_ms_);
     // The archive does not compare the first batch of a shard with the last one of its parent.
@@ -252,9 +242,11 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   const std::uint64_t now = context_.TtlNow();
   std::uint64_t now_ms = std::max(shared.loop.ClusterMs(now), logged_ms());
   if (!is_held && (seal_ || applier_.state().seal)) return ProposeEnd(now_ms);
-  if (applier_.state().members.sharding) return false;
+  // A seal does not wait for the version, because it keeps the members from changing.
+  const Membership& members = applier_.state().members;
+  if (members.sharding || members.version < kOldestVersion) return false;
   std::optional<DelayedPipelines> delayed;
-  if (LacksSecondVoter(shared, applier_.state().members)) delayed.emplace(runnable, context_.Now());
+  if (LacksSecondVoter(shared, members)) delayed.emplace(runnable, context_.Now());
   // The Raft loop's clock follows a step when it appends the entry.
   const std::uint64_t system_ms = shared.loop.SystemMs(now);
   const bool steps = (std::exchange(wants_step_, false) || ReadTtls() == Ttls::kNever) &&
@@ -348,9 +340,8 @@ void LeaderTurns::Propose(Turn& turn, std::uint64_t now_ms) {
     entry.compare = {range.first, range.second};
   if (!proposal.batch.empty()) entry.batch = proposal.batch.bytes();
   // A node may learn the results of its forwards from the entry alone.
-  if (!entry.forwards.empty() && knows_watched_keys())
-    entry.watched = WatchedKeysOf(proposal.writes);
-  if (knows_watched_keys()) entry.cleaned = CleanedKeysOf(proposal.writes, shard_);
+  if (!entry.forwards.empty()) entry.watched = WatchedKeysOf(proposal.writes);
+  entry.cleaned = CleanedKeysOf(proposal.writes, shard_);
   output_.to_loop.proposals.push_back({turn.term, EncodeEntry(entry)});
   proposed_time_ms_ = now_ms;
   turn.proposed_at = context_.Now();
@@ -403,7 +394,7 @@ void LeaderTurns::CommitOldest() {
   }
   const WatchesBegun begun{turn.term, turn.number, WatchedKeysOf(turn.proposal.writes)};
   watches_.OnWatched({turn.term, turn.number}, begun.keys);
-  if (!begun.keys.empty() && knows_watched_keys()) receiver_.AnnounceWatches(turn.proposal, begun);
+  if (!begun.keys.empty()) receiver_.AnnounceWatches(turn.proposal, begun);
   std::vector<service::PipelineRef> finished;
   turn.proposal.Commit(finished);
   for (service::PipelineRef& pipeline : finished) {

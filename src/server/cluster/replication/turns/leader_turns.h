@@ -13,6 +13,8 @@
 //      applied it by invariant 1, unless it was replaced.
 //   7. During a hold (see write_hold.h), no turn runs commands, and no seal is proposed.
 //   8. In the root, no turn follows the settings of sharding, for which the data was checked.
+//   9. No turn runs until the applied cluster version is at least kOldestVersion. The Raft loop
+//      raises it (see membership_changes.h), so commands may write every record of that version.
 //
 // Only the sequencer's thread uses this class.
 #pragma once
@@ -116,8 +118,6 @@ class LeaderTurns {
   // whether the records of the clocks are due.
   bool ObserveClocks(std::uint64_t now, std::uint64_t time_ms);
   std::uint64_t date_ms() const { return clocks_ ? clocks_->date_ms() : 0; }
-  // Returns whether all members understand Entry::watched and WatchesBegun.
-  bool knows_watched_keys() const { return applier_.state().members.version >= 2; }
   // Runs the turn's commands, and builds its batch. Returns whether they have seen a key expire.
   bool RunCommands(service::Proposal& proposal, service::FairQueue& runnable, std::uint64_t now_ms);
   void Propose(Turn& turn, std::uint64_t now_ms);
@@ -148,10 +148,9 @@ class LeaderTurns {
   bool has_proposed_seal_ = false;
   bool wants_emptying_ = false;
   bool has_proposed_emptying_ = false;
-  std::optional<Ttls> ttls_;  // is read once in each term
-  std::optional<ClockRecorder>
-      clocks_;                          // is unset at the start of a term, and before kDatesVersion
-  std::uint64_t previous_date_ms_ = 0;  // of the latest entry, or 0 if it is unknown
+  std::optional<Ttls> ttls_;             // is read once in each term
+  std::optional<ClockRecorder> clocks_;  // is unset at the start of a term
+  std::uint64_t previous_date_ms_ = 0;   // of the latest entry, or 0 if it is unknown
 };
 
 }  // namespace beachdb::cluster

@@ -203,6 +203,7 @@ void ReplicatedSequencer::RouteWaiting() {
       continue;
     }
     if (!client_.Admit(pipeline)) continue;
+    // A leader of release 0.5.0 keeps the first version for as long as a member is silent.
     if (!is_local && applier_.state().members.version == kFirstVersion)
       watches_.NoteUnreported(*pipeline);
     is_local ? runnable_.Push(std::move(pipeline))

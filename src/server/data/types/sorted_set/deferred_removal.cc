@@ -41,7 +41,7 @@ Result<bool> SortedSet::ShouldDefer(RankRange ranks) {
   constexpr std::uint64_t kFewMembers = 256;
   constexpr std::uint64_t kManyMembers = 4096;
   constexpr std::uint64_t kManyBytes = 1u << 20;
-  if (ranks.size() <= kFewMembers || !collection_.records().may_extend()) return false;
+  if (ranks.size() <= kFewMembers) return false;
   if (ranks.size() > kManyMembers) return true;
   ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
   std::uint64_t bytes = 0;

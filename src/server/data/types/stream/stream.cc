@@ -225,8 +225,7 @@ Status Stream::Append(const StreamEntry& entry) {
   counters_.last_id = entry.id;
   ++counters_.entries_added;
   if (index_) return index_->NoteAppended(collection_, entry.id, limits_.segment_entries);
-  if (size() >= limits_.indexed_entries_min && collection_.records().may_extend())
-    index_.emplace(entry.id);
+  if (size() >= limits_.indexed_entries_min) index_.emplace(entry.id);
   return OkStatus();
 }
 

@@ -11,11 +11,7 @@
 namespace beachdb::types {
 
 Status StreamGroup::RemovePendingOf(StreamConsumer& consumer) {
-  // The default limits of a command allow this many single removals.
-  constexpr std::uint64_t kRemovalsWithoutExtensionMax = 500'000;
-  const std::uint64_t count = consumer.pending.count;
-  const bool may_abandon = collection().records().may_extend() || count == pending_.count;
-  if (count <= (may_abandon ? limits().pending_removals_max : kRemovalsWithoutExtensionMax)) {
+  if (consumer.pending.count <= limits().pending_removals_max) {
     RETURN_IF_ERROR(ScanIds(collection(), PendingRecordsOf(consumer), {}, ScanOrder::kForward,
                             [this](StreamId id, std::string_view) { return Acknowledge(id); }));
     if (consumer.pending.count == 0) return OkStatus();

@@ -20,7 +20,6 @@ namespace beachdb::types {
 class ChunkEditor {
  public:
   // Starts an empty string, which replaces the plain string under `key` when it is saved.
-  // REQUIRES: records.may_extend().
   static Result<ChunkEditor> Create(Records& records, std::string_view key,
                                     std::uint64_t expires_at_ms);
   // REQUIRES: IsChunkedString(stored).

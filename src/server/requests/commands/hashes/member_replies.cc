@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "commands/collections.h"
 #include "commands/hashes/hash_steps.h"
+#include "types/member_cursor.h"
 
 namespace beachdb::service {
 namespace {
@@ -33,7 +34,7 @@ Status ReplyPageOf(Call& call, const Table& table, std::uint64_t cursor) {
     replied += with_values ? 2 : 1;
     return true;
   };
-  const types::MemberCursor from = MemberCursorOf(call, table.collection(), cursor);
+  const types::MemberCursor from(table.collection().metadata, cursor);
   ASSIGN_OR_RETURN(const std::uint64_t next, table.Scan(from.position(), options.count, reply));
   return FinishScanReply(call, mark, replied, from.NumberFor(next));
 }

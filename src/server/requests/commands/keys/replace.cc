@@ -28,14 +28,6 @@
 namespace beachdb::service {
 namespace {
 
-// An older member would keep a stage without its body after FLUSHALL. The version of the root
-// rises a moment before that of a shard.
-Status RequireStages(const Call& call) {
-  if (call.shard().log.allows_receipts() || call.service.shard().log.allows_receipts())
-    return OkStatus();
-  return InvalidArgument("the recovery of keys needs cluster version 3; upgrade all nodes");
-}
-
 Result<std::uint64_t> UnsignedArgument(const Call& call, std::size_t i) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(i));
   if (number < 0) return InvalidArgument("value is out of range, must not be negative");
@@ -182,7 +174,6 @@ class ValuePart {
 
 Status StagePart(Call& call) {
   constexpr std::uint64_t kLifetimeMs = 600'000;
-  RETURN_IF_ERROR(RequireStages(call));
   ASSIGN_OR_RETURN(const ValuePart part, ValuePart::Parse(call));
   const std::string stage = part.StageAfter();
   ASSIGN_OR_RETURN(const Found repeated, call.Find(stage));
@@ -230,7 +221,6 @@ Status ReplaceKey(Call& call) {
 
 // The command takes the route of a write, because only the shard's leader knows the exact values.
 Status ReplyArchived(Call& call) {
-  RETURN_IF_ERROR(RequireStages(call));
   ASSIGN_OR_RETURN(const std::uint64_t slot, UnsignedArgument(call, 1));
   if (slot >= cluster::kSlots) return InvalidArgument("expected a slot from 0 to 16383");
   const Shard& shard = call.shard();

@@ -68,7 +68,6 @@ Result<scripts::Functions> DecodeFunctionList(std::string_view bytes) {
 
 // Call::Write does not apply max-value-size, which is a limit for the values of clients.
 Status PutLibraryRecord(Call& call, std::string_view key, std::string_view value) {
-  RETURN_IF_ERROR(call.RequireExtensions());
   return call.Write({Change::What::kPut, key, value});
 }
 

@@ -161,7 +161,6 @@ Status Create(Call& call) {
   RETURN_IF_ERROR(CheckNameSize(call.args[1]));
   ASSIGN_OR_RETURN(search::Schema schema, search::Schema::Parse(call.args.subspan(2)));
   RETURN_IF_ERROR(CheckIndexRight(call, schema, Right::kWrite));
-  RETURN_IF_ERROR(call.RequireVersion3("search indexes"));
   if (!HoldsIndexesOf(call.shard(), database)) {
     return LimitExceeded(fmt::format(
         "database {} is hashed over the shards, and cannot have an index: use a whole database",

@@ -9,6 +9,7 @@
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "protocol/double_text.h"
 #include "service/errors.h"
+#include "types/member_cursor.h"
 
 namespace beachdb::service::sorted_sets {
 namespace {
@@ -180,7 +181,7 @@ Status ZScan(Call& call) {
     values += options.names_only ? 1 : 2;
     return true;
   };
-  const types::MemberCursor from = MemberCursorOf(call, collection, cursor);
+  const types::MemberCursor from(collection.metadata, cursor);
   ASSIGN_OR_RETURN(const std::uint64_t next,
                    types::SortedSet(collection).Scan(from.position(), options.count, reply));
   return FinishScanReply(call, mark, values, from.NumberFor(next));

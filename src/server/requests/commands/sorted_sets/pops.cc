@@ -18,10 +18,7 @@ Status PopMembers(Call& call, types::Collection& collection, ScanOrder order, st
                   Listing listing) {
   if (count == 0) return OkStatus();
   types::SortedSet set(collection);
-  if (count > 1 && collection.has_body()) {
-    RETURN_IF_ERROR(CheckCost(call, {.reads = count}));
-    RETURN_IF_ERROR(CheckCostOfRemoving(call, set, count));
-  }
+  if (count > 1 && collection.has_body()) RETURN_IF_ERROR(CheckCost(call, {.reads = count}));
   const std::uint64_t begin = order == ScanOrder::kForward ? 0 : set.size() - count;
   TakenJobs* const jobs = call.TakeJobs(collection);
   RETURN_IF_ERROR(

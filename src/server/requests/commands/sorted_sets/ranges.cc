@@ -152,7 +152,6 @@ Status RemoveRange(Call& call, By by) {
   types::SortedSet set(collection);
   ASSIGN_OR_RETURN(const types::RankRange ranks, RanksWithin(set, bounds, ScanOrder::kForward));
   if (ranks.size() > 0) {
-    RETURN_IF_ERROR(CheckCostOfRemoving(call, set, ranks.size()));
     types::ScoreVisitor visit;
     if (TakenJobs* const jobs = call.TakeJobs(collection))
       visit = [jobs](std::string_view member, double score) { return jobs->Add(member, score); };

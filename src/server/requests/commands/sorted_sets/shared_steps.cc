@@ -36,12 +36,6 @@ Status StoreMembers(Call& call, MemberPool& members) {
   return SaveAndNotify(call, set, call.command.spec->name);
 }
 
-Status CheckCostOfRemoving(Call& call, const types::SortedSet& set, std::uint64_t count) {
-  if (!set.collection().has_body() || count == set.size() || call.records().may_extend())
-    return OkStatus();
-  return CheckCost(call, {.reads = count, .writes = 2 * count});
-}
-
 Status CleanUp(Call& call, types::Collection& collection) {
   if (!collection.metadata.has(types::kDeferredRemoval)) return OkStatus();
   RETURN_IF_ERROR(types::SortedSet(collection).DeleteStaleRecords());

@@ -71,9 +71,6 @@ bool ReplyMember(Call& call, Listing listing, std::string_view member, double sc
 // Replaces the key in argument 1 with a sorted set of the members, and replies with their number.
 // The command's name is the event.
 Status StoreMembers(Call& call, MemberPool& members);
-// Refuses the removal of `count` members if it is too large for one command; see CheckCost. That
-// can happen only while the cluster does not allow a deferred removal.
-Status CheckCostOfRemoving(Call& call, const types::SortedSet& set, std::uint64_t count);
 // Runs one step of the cleanup after a deferred removal. It may find nothing to do.
 Status CleanUp(Call& call, types::Collection& collection);
 // Saves a changed set, and publishes the event.

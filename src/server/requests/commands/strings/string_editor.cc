@@ -50,7 +50,7 @@ Status StringEditor::Extend(std::uint64_t end) {
 Status StringEditor::PrepareChange() {
   if (copy_ != nullptr) return OkStatus();
   if (!chunks_) {
-    if (size_ <= call_->service.settings.inline_size || !call_->records().may_extend()) {
+    if (size_ <= call_->service.settings.inline_size) {
       ASSIGN_OR_RETURN(copy_, PaddedCopy(*call_, plain_, size_));
       plain_.bytes = *copy_;
       return OkStatus();

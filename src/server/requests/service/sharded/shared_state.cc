@@ -100,13 +100,12 @@ Status ReplaceSharedState(Call& call, const SharedState& own, const SharedState&
 
 }  // namespace
 
-bool OrdersSharedState(const Service& service) { return service.shard().log.allows_receipts(); }
-
 Status NoteSharedChange(Call& call) {
   Shard& shard = call.shard();
   if (!shard.layout) return OkStatus();
   ASSIGN_OR_RETURN(const std::uint64_t revision, ReadSharedRevision(call));
   if (revision == 0) return OkStatus();
+  // A node of release 0.5.0 sends the change to every shard until it sees cluster version 3.
   if (!IsFirstShard(shard))
     return TryAgain("the client's node has not yet learnt of the cluster's new version");
   call.AfterCommit([&shard] { shard.shared_changes.Add(); });

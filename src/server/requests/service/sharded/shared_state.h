@@ -1,6 +1,6 @@
 // The state that all shards share consists of the libraries of functions and the stored options.
-// From cluster version 3 on, only the *first shard*, which owns slot 0, accepts changes of it, so
-// its log orders them. The other shards import copies of the whole state.
+// Only the *first shard*, which owns slot 0, accepts changes of it, so its log orders them. The
+// other shards import copies of the whole state.
 //
 // Invariants:
 //  1. Once the first shard has exported a copy, each change raises its revision.
@@ -26,9 +26,6 @@ struct Service;
 
 // A sender adds no further copy to those in flight once they have this size.
 inline constexpr std::size_t kSharedCopiesBytesMax = 1u << 20;
-
-// Returns whether all nodes know the commands that export and import the state.
-bool OrdersSharedState(const Service& service);
 
 // A command calls this when it changes the state. It returns an error on a shard that takes only
 // copies, and does nothing in an unsharded server.

@@ -19,7 +19,7 @@ std::uint64_t LowSpaceMark(const Settings& settings) {
 
 bool GuardsJobQueues(const Shard& shard) {
   // During a migration, a refused push would hold back the source's later pops.
-  return shard.job_options.is_on() && shard.log.allows_receipts() && shard.is_following == 0;
+  return shard.job_options.is_on() && shard.is_following == 0;
 }
 
 Error NoSpaceForJobs() {
