@@ -12,10 +12,10 @@ from archive_restore import measure_restores
 from archive_throughput import measure_throughput
 from harness.command_line import prepare_run
 from harness.local_bucket import LocalBucket, local_bucket
+from harness.machine import describe_commit, describe_machine, first_line
 from harness.processes import BenchError
 from harness.report import Table, progress
 from harness.seaweedfs import WEED
-from main import describe_commit, describe_machine, first_line
 
 # Each section has a store and servers of its own, and appends its tables before it fills them.
 MEASUREMENTS: dict[str, Callable[[ArchiveOptions, LocalBucket, Path, list[Table]], None]] = {

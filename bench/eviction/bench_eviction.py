@@ -6,8 +6,8 @@ from eviction_hits import measure_hits
 from eviction_setup import parse_eviction_setup
 from eviction_writes import measure_growth, measure_peak, measure_rate
 from harness.command_line import prepare_run
+from harness.machine import describe_commit, describe_machine, first_line
 from harness.processes import BenchError
-from main import describe_commit, describe_machine, first_line
 
 MEASUREMENTS = {"hits": measure_hits, "peak": measure_peak, "growth": measure_growth, "rate": measure_rate}
 

@@ -6,8 +6,8 @@ import tempfile
 from pathlib import Path
 
 from harness.command_line import prepare_run
+from harness.machine import describe_commit, describe_machine, first_line
 from harness.processes import BenchError
-from main import describe_commit, describe_machine, first_line
 from search_checkpoints import measure_checkpoints
 from search_rates import measure_documents, measure_queries
 from search_setup import Servers, parse_search_setup

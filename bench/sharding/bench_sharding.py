@@ -8,9 +8,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 from harness.command_line import built_program, prepare_run
+from harness.machine import describe_commit, describe_machine, first_line
 from harness.processes import BenchError
 from harness.report import progress
-from main import describe_commit, describe_machine, first_line
 from sharding_commands import measure_commands
 from sharding_costs import measure_idle, measure_scaling, measure_throughput
 from sharding_options import ShardingOptions, parse_sharding_options

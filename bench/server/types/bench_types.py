@@ -11,8 +11,8 @@ from cold import cold
 from everyday import ROWS as EVERYDAY_ROWS
 from everyday import everyday
 from harness.command_line import prepare_run
+from harness.machine import describe_commit, describe_machine, first_line
 from harness.processes import BenchError
-from main import describe_commit, describe_machine, first_line
 from queues import queues
 from rates import ROWS, rates
 from receipts import receipts
