@@ -1,5 +1,10 @@
 #include <algorithm>
+#include <cstdint>
+#include <functional>
 #include <memory>
+#include <span>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -8,25 +13,328 @@
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "beachdb/result.h"
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "io/file_system.h"
+#include "rdb_keys/remote_scan.h"
 #include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
+#include "stream/export_stream.h"
+#include "text/csv_text.h"
 #include "text/numbers.h"
+#include "text/record_text.h"
+#include "tools/beach/collection_text.h"
+#include "tools/beach/commands.h"
 #include "tools/beach/database.h"
+#include "tools/beach/database_use.h"
 #include "tools/beach/export_output.h"
 #include "tools/beach/export_rdb.h"
-#include "tools/beach/export_receipts.h"
-#include "tools/beach/export_records.h"
 #include "tools/beach/indexes.h"
-#include "tools/beach/server_snapshot.h"
+#include "tools/beach/records.h"
+#include "tools/beach/remote.h"
 #include "tools/cli/consent.h"
 #include "tools/cli/progress.h"
+#include "tools/import/chunk_json.h"
+#include "tools/import/expiry_unit.h"
+#include "tools/import/load_input.h"
+#include "tools/import/text_input.h"
+#include "types/receipt.h"
 #include "types/snapshot_records.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
+
+// ---- one snapshot of a server ------------------------------------------------------------------
+
+// Reads several logical databases of a server at one snapshot, so that a key that moves between
+// them is seen exactly once. It serves one RemoteScan after another with a single open scan.
+//
+// This class is not thread-safe. The connection must outlive it, and must use database 0.
+class ServerSnapshot final : public rdb_keys::ScanConnection {
+ public:
+  // Takes the snapshot. Returns null if the server cannot reuse a scan. The user needs the right to
+  // read `range`.
+  static Result<std::unique_ptr<ServerSnapshot>> Take(Remote& server,
+                                                      const service::KeyRange& range);
+  ~ServerSnapshot() override;
+  ServerSnapshot(const ServerSnapshot&) = delete;
+  ServerSnapshot& operator=(const ServerSnapshot&) = delete;
+
+  // Chooses the database of the next scan.
+  void Select(int database) { database_ = std::to_string(database); }
+
+  // REQUIRES: the request is BEACH.OPEN.
+  Answer Call(const Client::Words& words) override;
+  std::vector<Answer> Pipeline(std::span<const Client::Words> requests) override;
+
+ private:
+  ServerSnapshot(Remote& server, std::string scan) : server_(server), scan_(std::move(scan)) {}
+
+  Remote& server_;
+  const std::string scan_;
+  std::string database_ = "0";
+};
+
+Result<std::unique_ptr<ServerSnapshot>> ServerSnapshot::Take(Remote& server,
+                                                             const service::KeyRange& range) {
+  const Client::Words open = {"BEACH.OPEN", range.from, range.to};
+  ASSIGN_OR_RETURN(const Answer opened, server.Ask(open));
+  std::unique_ptr<ServerSnapshot> snapshot(
+      new ServerSnapshot(server, std::to_string(opened.integer.value_or(0))));
+  const Status reused = snapshot->Call(open).status;
+  if (reused.ok()) return snapshot;
+  if (!reused.error().message().ends_with("syntax error")) return reused.error();
+  return std::unique_ptr<ServerSnapshot>();
+}
+
+ServerSnapshot::~ServerSnapshot() {
+  // The result is ignored. If the connection fails, the server closes the scan anyway.
+  const Client::Words close = {"BEACH.CLOSE", scan_};
+  server_.Pipeline({&close, 1});
+}
+
+// The request is sent only once, because a new connection does not have the scan.
+Answer ServerSnapshot::Call(const Client::Words& words) {
+  Client::Words open = words;
+  open.insert(open.begin() + 3, {"REUSE", scan_});
+  if (database_ == "0") return std::move(server_.Pipeline({&open, 1}).front());
+  const Client::Words requests[] = {{"SELECT", database_}, open, {"SELECT", "0"}};
+  std::vector<Answer> answers = server_.Pipeline(requests);
+  for (Answer& answer : answers) {
+    if (!answer.status.ok()) return std::move(answer);
+  }
+  return std::move(answers[1]);
+}
+
+std::vector<Answer> ServerSnapshot::Pipeline(std::span<const Client::Words> requests) {
+  // A RemoteScan sends each of the two requests that could close the scan by itself.
+  Client::Words first = requests.front();
+  if (first[0] == "BEACH.CLOSE") return std::vector<Answer>(1);
+  if (first[0] != "BEACH.NEXT") return server_.Pipeline(requests);
+  first.emplace_back("KEEP");
+  return server_.Pipeline({&first, 1});
+}
+
+// ---- records -----------------------------------------------------------------------------------
+
+// Writes the records of `beach export` in any format but RDB, and asks for the user's consent
+// before it drops anything that the format cannot hold.
+//
+// This class is not thread-safe. The arguments of the constructor must outlive it.
+class RecordExporter {
+ public:
+  RecordExporter(ExportFormat format, const DatabaseId& database, ExportOutput& out,
+                 Progress& progress, Consent& consent);
+
+  Status Begin();
+  // Writes the remaining records of `it`, each with `prefix` before its key.
+  Status AddAll(Records& it, std::string_view prefix);
+  // Writes a record from which a load creates an index or a library. `name` is for messages.
+  Status AddDefinition(std::string_view name, std::string_view key, std::string_view value);
+  Status Finish();
+
+  std::uint64_t records() const { return records_; }
+
+ private:
+  bool is_table() const { return format_ == ExportFormat::kTsv || format_ == ExportFormat::kCsv; }
+  const char* table_name() const { return format_ == ExportFormat::kTsv ? "TSV" : "CSV"; }
+  // Writes nothing if the collection has expired before its first chunk.
+  Status AddCollection(std::string_view key, const Records& at);
+  Status AddString(std::string_view key, const Records& at);
+  Status AddRow(std::string_view key, const Records& at);
+
+  const ExportFormat format_;
+  ExportOutput& out_;
+  Progress& progress_;
+  Consent& consent_;
+  ExportWriter stream_;
+  std::uint64_t records_ = 0;
+  bool drops_ttls_ = false;
+};
+
+RecordExporter::RecordExporter(ExportFormat format, const DatabaseId& database, ExportOutput& out,
+                               Progress& progress, Consent& consent)
+    : format_(format),
+      out_(out),
+      progress_(progress),
+      consent_(consent),
+      stream_(database, [&out](std::string_view bytes) { return out.Write(bytes); }) {}
+
+Status RecordExporter::Begin() {
+  return format_ == ExportFormat::kCsv ? out_.Write(std::string(kCsvHeader) + "\n") : OkStatus();
+}
+
+Status RecordExporter::AddAll(Records& it, std::string_view prefix) {
+  std::string prefixed;
+  for (; it.Valid() && !out_.closed(); it.Next()) {
+    const std::string_view key =
+        prefix.empty() ? it.key() : std::string_view(prefixed.assign(prefix).append(it.key()));
+    if (it.is_collection()) {
+      RETURN_IF_ERROR(AddCollection(key, it));
+      continue;
+    }
+    RETURN_IF_ERROR(is_table() ? AddRow(key, it) : AddString(key, it));
+    constexpr std::uint64_t kOften = 256;
+    if (++records_ % kOften == 0) progress_.Show(records_, 0, 0);
+  }
+  return it.status();
+}
+
+Status RecordExporter::AddCollection(std::string_view key, const Records& at) {
+  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+  if (is_table()) {
+    const Error refusal = FormatHoldsOnlyStrings(table_name(), collection);
+    return Error(refusal.code(), refusal.message() + " or batches");
+  }
+  bool has_begun = false;
+  const Status written = types::WriteChunks(collection, [&](const types::Chunk& chunk) -> Status {
+    has_begun = true;
+    if (format_ == ExportFormat::kBatches) {
+      return stream_.PutChunk(key.empty() ? kStoredEmptyKey : key, chunk.Encode(),
+                              at.expires_at_ms());
+    }
+    ASSIGN_OR_RETURN(const std::string line, ToChunkLine(key, chunk, at.expires_at_ms()));
+    return out_.Write(line + "\n");
+  });
+  if (written.ok()) progress_.Show(++records_, 0, 0);
+  if (written.ok() || (written.error().code() == Code::kConflict && !has_begun)) return OkStatus();
+  return AboutCollection(key, written.error());
+}
+
+Status RecordExporter::AddString(std::string_view key, const Records& at) {
+  std::uint64_t ms = MillisecondEnd(at.expires_at_ms());
+  if (format_ == ExportFormat::kBatches)
+    return stream_.Put(key.empty() ? kStoredEmptyKey : key, at.value(), at.expires_at(), ms);
+  // With both fields, a load need not doubt the unit of a very distant time.
+  if (LooksFinerThanSeconds(at.expires_at()) && at.expires_at_ms() != UINT64_MAX)
+    ms = at.expires_at_ms();
+  return out_.Write(ToJsonLine(key, at.value(), at.expires_at(), ms) + "\n");
+}
+
+Status RecordExporter::AddRow(std::string_view key, const Records& at) {
+  if (key.empty() && at.value().empty()) {
+    return Error(Code::kInvalidArgument,
+                 "the empty key has an empty value, which TSV and CSV cannot tell from a blank "
+                 "row: use --format jsonl or batches");
+  }
+  if (at.expires_at() != 0 && !std::exchange(drops_ttls_, true)) {
+    RETURN_IF_ERROR(consent_.Ask(
+        fmt::format("{} cannot store TTLs, so keys such as '{}' would never expire after a load",
+                    table_name(), EscapeBytes(key)),
+        "use --format jsonl or batches"));
+  }
+  if (format_ == ExportFormat::kCsv) {
+    if (service::IsClientKey(key) && service::DatabaseOf(key) != 0) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("database {} has keys, but CSV holds only one database: use "
+                               "--format jsonl or batches, or --connect with --select",
+                               service::DatabaseOf(key)));
+    }
+    ASSIGN_OR_RETURN(const std::string line, ToCsvLine(key, at.value()));
+    return out_.Write(line + "\n");
+  }
+  const std::string line = ToTsvLine(key, at.value());
+  if (records_ == 0) {
+    RETURN_IF_ERROR(out_.Write(NeedsTsvHeader(line) ? std::string(kTsvHeader) + "\n"
+                                                    : std::string(ByteOrderMarkFor(line))));
+  }
+  return out_.Write(line + "\n");
+}
+
+Status RecordExporter::AddDefinition(std::string_view name, std::string_view key,
+                                     std::string_view value) {
+  if (is_table()) {
+    return consent_.Ask(fmt::format("{} is not exported as {}", name, table_name()),
+                        "use --format jsonl, batches or rdb");
+  }
+  ++records_;
+  return format_ == ExportFormat::kBatches ? stream_.Put(key, value, 0, 0)
+                                           : out_.Write(ToJsonLine(key, value, 0, 0) + "\n");
+}
+
+Status RecordExporter::Finish() {
+  return format_ == ExportFormat::kBatches ? stream_.Finish() : OkStatus();
+}
+
+// ---- open receipts -----------------------------------------------------------------------------
+
+using QueueVisitor = std::function<void(std::string_view stored_key)>;
+
+Status VisitQueuesOfStoredReceipts(types::Records& records, const QueueVisitor& visit) {
+  return records.Scan(types::ReceiptKey(0, 0), types::kReceiptsEnd, ScanOrder::kForward,
+                      [&](const types::Record& record) -> Result<bool> {
+                        ASSIGN_OR_RETURN(const auto receipt, types::DecodeReceipt(record.value));
+                        visit(receipt.queue);
+                        return true;
+                      });
+}
+
+Status VisitQueuesOfListedReceipts(Remote& server, const QueueVisitor& visit) {
+  const Error malformed(Code::kIoError, "the server sent a malformed list of receipts");
+  std::string cursor = "0";
+  do {
+    ASSIGN_OR_RETURN(const Answer page, server.Ask({"BEACH.RECEIPTS", "LIST", "CURSOR", cursor}));
+    if (page.items.size() != 2 || !page.items[0].bytes) return malformed;
+    for (const Answer& receipt : page.items[1].items) {
+      // The map starts with the fields db and queue.
+      if (receipt.items.size() < 4) return malformed;
+      const std::int64_t database = receipt.items[1].integer.value_or(-1);
+      if (database < 0 || database >= service::kDatabases) return malformed;
+      visit(service::StoredKey(static_cast<int>(database), receipt.items[3].bytes.value_or("")));
+    }
+    cursor = *page.items[0].bytes;
+  } while (cursor != "0");
+  return OkStatus();
+}
+
+Result<std::uint64_t> CountAllReceipts(const Common& common, DatabaseUse& db) {
+  if (common.remote != nullptr) return rdb_keys::CountRemoteReceipts(*common.remote);
+  types::SnapshotRecords records(db.local());
+  return types::CountReceipts(records);
+}
+
+// Only an admin may list a server's receipts, whereas every reader may count them all.
+Result<std::uint64_t> CountExportedReceipts(const Common& common, DatabaseUse& db,
+                                            const service::KeyRange& exported) {
+  ASSIGN_OR_RETURN(const std::uint64_t all, CountAllReceipts(common, db));
+  if (all == 0 || (!common.has_select && exported.Contains({}))) return all;
+  std::uint64_t count = 0;
+  const auto add = [&](std::string_view stored_key) {
+    if (common.has_select && service::DatabaseOf(stored_key) != common.client.database) return;
+    const std::string key(common.has_select ? service::ClientKey(stored_key) : stored_key);
+    if (exported.Contains({key, key + '\0'})) ++count;
+  };
+  if (common.remote != nullptr) {
+    RETURN_IF_ERROR(VisitQueuesOfListedReceipts(*common.remote, add));
+  } else {
+    types::SnapshotRecords records(db.local());
+    RETURN_IF_ERROR(VisitQueuesOfStoredReceipts(records, add));
+  }
+  return count;
+}
+
+// Checks that an export omits no jobs. It cannot hold the open receipts of job queues, because a
+// load would then double every running job.
+//
+// Asks `consent` if a queue in `exported` has an open receipt. The range holds the keys of the
+// database that --select names, or else the stored keys of all databases.
+Status CheckNoReceipts(const Common& common, DatabaseUse& db, const service::KeyRange& exported,
+                       Consent& consent) {
+  const Result<std::uint64_t> count = CountExportedReceipts(common, db, exported);
+  if (!count.ok()) {
+    return consent.Ask("the open receipts, whose jobs are not exported, cannot be counted: " +
+                           count.error().message(),
+                       "use a backup", count.error().code());
+  }
+  if (*count == 0) return OkStatus();
+  return consent.Ask(
+      fmt::format("the jobs of {} are not exported", Counted(*count, "open receipt")),
+      "stop the workers and wait until BEACH.RECEIPTS LIST is empty, use a backup");
+}
+
+// ---- the command -------------------------------------------------------------------------------
 
 // Returns whether the source is a sharded cluster, and says what that means for the export.
 Result<bool> NoteShardedSource(const Common& common) {

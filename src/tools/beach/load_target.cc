@@ -1,8 +1,10 @@
 #include "tools/beach/load_target.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <random>
@@ -19,16 +21,120 @@
 #include "kv/expiry.h"
 #include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
-#include "tools/beach/batch_records.h"
 #include "tools/beach/indexes.h"
 #include "tools/beach/large_strings.h"
 #include "tools/beach/records.h"
 #include "tools/beach/server_records.h"
 #include "tools/import/load_input.h"
+#include "types/collection.h"
+#include "types/records.h"
+#include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
+
+// Collects writes in one batch, and reads a database as if that batch had been written. `beach
+// load` builds collections with it, so that a crash never leaves a metadata record and its body
+// inconsistent.
+//
+// Lifetime: the database must outlive this object, and must not be written in the meantime.
+class BatchRecords final : public types::Records {
+ public:
+  // `seed` determines the hash seeds of new bodies.
+  BatchRecords(const Db& db, std::uint64_t seed) : stored_(db), random_(seed) {}
+
+  // Reads do not see the operations that the caller adds to the batch directly.
+  WriteBatch& batch() { return batch_; }
+  // Returns the collection that was last saved under `name`, which must outlive the result.
+  Result<types::Collection> Reopen(std::string_view name);
+
+  Result<bool> Get(std::string_view key, std::string& value) override;
+  Status Scan(std::string_view from, std::string_view to, ScanOrder order,
+              const types::RecordVisitor& visit) override;
+  Status Put(const types::Record& record) override;
+  Status Delete(std::string_view key) override;
+  Status DeleteRange(std::string_view from, std::string_view to) override;
+  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
+  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
+  Random& random() override { return random_; }
+  types::InlineLimits inline_limits() const override { return {}; }
+
+ private:
+  types::SnapshotRecords stored_;
+  WriteBatch batch_;
+  std::map<std::string, std::optional<std::string>, std::less<>> written_;  // nullopt if deleted
+  Random random_;
+};
+
+Result<types::Collection> BatchRecords::Reopen(std::string_view name) {
+  std::string metadata;
+  ASSIGN_OR_RETURN(const bool exists, Get(name, metadata));
+  if (!exists) return Error(Code::kCorruption, "its earlier parts are not in the database");
+  return types::Collection::Open(*this, {name, metadata});
+}
+
+Result<bool> BatchRecords::Get(std::string_view key, std::string& value) {
+  const auto found = written_.find(key);
+  if (found == written_.end()) return stored_.Get(key, value);
+  if (found->second) value = *found->second;
+  return found->second.has_value();
+}
+
+// The scan seeks in written_ again at each step, because the visitor may write.
+Status BatchRecords::Scan(std::string_view from, std::string_view to, ScanOrder order,
+                          const types::RecordVisitor& visit) {
+  const bool forward = order == ScanOrder::kForward;
+  // The keys in [low, high) are still to be visited.
+  std::string low(from);
+  std::string high(to);
+  bool wants_more = true;
+  const auto pass = [&](const std::string& key) { forward ? low = key + '\0' : high = key; };
+  // Visits the written records up to and including `last`, or all of them if `last` is empty.
+  const auto visit_written = [&](std::string_view last) -> Status {
+    while (wants_more && low < high) {
+      const auto begin = written_.lower_bound(low);
+      const auto end = written_.lower_bound(high);
+      if (begin == end) break;
+      const auto [key, value] = *(forward ? begin : std::prev(end));
+      if (!last.empty() && (forward ? key > last : key < last)) break;
+      pass(key);
+      if (value) {
+        ASSIGN_OR_RETURN(wants_more, visit({key, *value}));
+      }
+    }
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(stored_.Scan(from, to, order, [&](const types::Record& record) -> Result<bool> {
+    RETURN_IF_ERROR(visit_written(record.key));
+    if (!wants_more || written_.contains(record.key)) return wants_more;
+    pass(std::string(record.key));
+    ASSIGN_OR_RETURN(wants_more, visit(record));
+    return wants_more;
+  }));
+  return visit_written("");
+}
+
+Status BatchRecords::Put(const types::Record& record) {
+  RETURN_IF_ERROR(record.is_metadata
+                      ? batch_.PutMarked(record.key, record.value, record.expires_at_ms)
+                      : batch_.Put(record.key, record.value));
+  written_[std::string(record.key)] = record.value;
+  return OkStatus();
+}
+
+Status BatchRecords::Delete(std::string_view key) {
+  RETURN_IF_ERROR(batch_.Delete(key));
+  written_[std::string(key)] = std::nullopt;
+  return OkStatus();
+}
+
+Status BatchRecords::DeleteRange(std::string_view from, std::string_view to) {
+  return Scan(from, to, ScanOrder::kForward, [this](const types::Record& record) -> Result<bool> {
+    RETURN_IF_ERROR(Delete(record.key));
+    return true;
+  });
+}
 
 template <typename Predicate>
 bool HasOperation(const WriteBatch& batch, Predicate matches) {
