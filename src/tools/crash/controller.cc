@@ -1,14 +1,24 @@
 #include "tools/crash/controller.h"
 
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/types.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
+#include <array>
+#include <cerrno>
 #include <csignal>
+#include <cstdint>
+#include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <optional>
 #include <set>
 #include <sstream>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -17,7 +27,6 @@
 
 #include "base/try.h"
 #include "io/clock.h"
-#include "tools/crash/child.h"
 #include "tools/crash/oracle.h"
 
 namespace beachdb::tools::crash {
@@ -27,6 +36,132 @@ using nlohmann::json;
 
 // A worker that prints nothing for this many milliseconds is considered hung.
 constexpr std::uint64_t kSilenceMax = 60'000;
+
+// A handle through which the crash harness starts, talks to and kills one worker process.
+//
+// The destructor kills the worker if it is still running and waits for it to exit, so that no
+// worker outlives the harness. No other process is ever signalled.
+//
+// This class is not thread-safe.
+class Child {
+ public:
+  // Starts `program worker` with BEACHDB_FAILPOINTS set to `failpoints`. The worker's stderr is
+  // appended to `error_file`.
+  static Result<Child> Start(const std::string& program, const std::string& failpoints,
+                             const std::string& error_file);
+  Child(Child&& other) noexcept;
+  Child& operator=(Child&&) = delete;
+  Child(const Child&) = delete;
+  ~Child();
+
+  // Writes to the worker's standard input. Returns false if the worker has exited.
+  bool Send(std::string_view text) const;
+
+  enum class Read : std::uint8_t { kLine, kEnd, kTimeout };
+  // Reads the next line of the worker's output, without the newline. Returns kEnd once the worker
+  // has closed its output. An incomplete last line is discarded.
+  Read NextLine(std::string* line, std::uint64_t timeout_ms);
+
+  void Kill();
+  // Waits until the worker exits, and returns its status from waitpid(2).
+  int Wait();
+
+ private:
+  Child(pid_t pid, int in, int out) : pid_(pid), in_(in), out_(out) {}
+
+  pid_t pid_;
+  int in_;   // the pipe to the worker's standard input
+  int out_;  // the pipe from the worker's standard output
+  std::string buffer_;
+  std::optional<int> status_;
+};
+
+Error SystemError(const std::string& what) {
+  return {Code::kIoError, what + ": " + std::strerror(errno)};
+}
+
+Result<Child> Child::Start(const std::string& program, const std::string& failpoints,
+                           const std::string& error_file) {
+  std::array<int, 2> to{};
+  std::array<int, 2> from{};
+  if (pipe2(to.data(), O_CLOEXEC) != 0) return SystemError("pipe");
+  if (pipe2(from.data(), O_CLOEXEC) != 0) return SystemError("pipe");
+  const int errors = open(error_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+  if (errors < 0) return SystemError("open " + error_file);
+  const pid_t pid = fork();
+  if (pid < 0) return SystemError("fork");
+  if (pid == 0) {
+    // This is the child process. Calling setenv between fork and exec is safe only because the
+    // parent has a single thread.
+    dup2(to[0], STDIN_FILENO);
+    dup2(from[1], STDOUT_FILENO);
+    dup2(errors, STDERR_FILENO);
+    setenv("BEACHDB_FAILPOINTS", failpoints.c_str(), 1);
+    execl(program.c_str(), program.c_str(), "worker", static_cast<char*>(nullptr));
+    _exit(127);
+  }
+  close(to[0]);
+  close(from[1]);
+  close(errors);
+  return Child(pid, to[1], from[0]);
+}
+
+Child::Child(Child&& other) noexcept
+    : pid_(std::exchange(other.pid_, -1)),
+      in_(other.in_),
+      out_(other.out_),
+      buffer_(std::move(other.buffer_)),
+      status_(other.status_) {}
+
+Child::~Child() {
+  if (pid_ < 0) return;
+  Kill();
+  Wait();
+  close(in_);
+  close(out_);
+}
+
+bool Child::Send(std::string_view text) const {
+  while (!text.empty()) {
+    const ssize_t written = write(in_, text.data(), text.size());
+    if (written < 0 && errno == EINTR) continue;
+    if (written < 0) return false;
+    text.remove_prefix(static_cast<std::size_t>(written));
+  }
+  return true;
+}
+
+Child::Read Child::NextLine(std::string* line, std::uint64_t timeout_ms) {
+  for (;;) {
+    const std::size_t end = buffer_.find('\n');
+    if (end != std::string::npos) {
+      *line = buffer_.substr(0, end);
+      buffer_.erase(0, end + 1);
+      return Read::kLine;
+    }
+    pollfd readable{.fd = out_, .events = POLLIN, .revents = 0};
+    const int ready = poll(&readable, 1, static_cast<int>(timeout_ms));
+    if (ready < 0 && errno == EINTR) continue;
+    if (ready == 0) return Read::kTimeout;
+    std::array<char, 1u << 16> bytes;
+    const ssize_t size = read(out_, bytes.data(), bytes.size());
+    if (size < 0 && errno == EINTR) continue;
+    if (size <= 0) return Read::kEnd;
+    buffer_.append(bytes.data(), static_cast<std::size_t>(size));
+  }
+}
+
+void Child::Kill() {
+  if (!status_) kill(pid_, SIGKILL);
+}
+
+int Child::Wait() {
+  while (!status_) {
+    int status = 0;
+    if (waitpid(pid_, &status, 0) == pid_) status_ = status;
+  }
+  return *status_;
+}
 
 std::string Line(const json& value) { return value.dump() + "\n"; }
 

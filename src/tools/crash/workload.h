@@ -28,7 +28,7 @@ enum class OpKind : std::uint8_t {
   kCheckpoint,
   kLoad,    // a bulk load of puts in key order
   kIngest,  // the ingestion of an external table file
-  kBackup,  // a backup followed by a restore (see backups.h)
+  kBackup,  // a backup followed by a restore (see worker.cc)
 };
 
 struct Change {
