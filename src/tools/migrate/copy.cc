@@ -1,24 +1,74 @@
 // Implements `beach copy`. It writes to beachd like the snapshot of `beach follow`, so the server
 // refuses other writers and reports an unfinished migration until the copy is complete. A sharded
-// cluster does neither (see sharded_copy.h).
+// cluster does neither (see CopyIntoShards).
+#include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/try.h"
+#include "beachdb/result.h"
 #include "io/clock.h"
+#include "text/numbers.h"
+#include "tools/beach/load_target.h"
+#include "tools/beach/remote.h"
+#include "tools/cli/progress.h"
+#include "tools/import/rdb_input.h"
 #include "tools/migrate/ending.h"
 #include "tools/migrate/follow_report.h"
 #include "tools/migrate/follow_target.h"
 #include "tools/migrate/migrate.h"
 #include "tools/migrate/redis_nodes.h"
 #include "tools/migrate/scan_snapshot.h"
-#include "tools/migrate/sharded_copy.h"
 #include "tools/migrate/snapshot_copy.h"
 
 namespace beachdb::tools {
 namespace {
+
+// Returns the number of keys.
+Result<std::uint64_t> StoreInShards(Remote& cluster, RdbInput& input, Consent& consent,
+                                    const Console& console) {
+  constexpr std::uint32_t kPiecesMax = 1000;
+  constexpr std::size_t kBytesMax = 1u << 20;
+  Progress progress(console, "copying", "keys");
+  WriteBatch batch;
+  for (std::uint64_t keys = 0;;) {
+    ASSIGN_OR_RETURN(const bool more, input.Next());
+    if (!more) {
+      RETURN_IF_ERROR(input.PutServerData(batch));
+      RETURN_IF_ERROR(WriteToAllDatabases(cluster, batch, consent));
+      return keys;
+    }
+    RETURN_IF_ERROR(input.PutPiece(batch));
+    keys += input.piece().more ? 0 : 1;
+    if (batch.count() < kPiecesMax && batch.bytes().size() < kBytesMax) continue;
+    RETURN_IF_ERROR(WriteToAllDatabases(cluster, batch, consent));
+    batch.Clear();
+    progress.Show(keys, 0, 0);
+  }
+}
+
+// Fills a sharded cluster with a snapshot of Redis. No write covers all shards, so it uses the
+// ordinary commands of `beach load`. Other clients can write in the meantime, and the TTLs run from
+// the start.
+//
+// Returns the number of skipped items. REQUIRES: the connection uses database 0.
+Result<std::uint64_t> CopyIntoShards(Remote& cluster, const RdbInput::Read& read,
+                                     IfUnsupported if_unsupported, FollowReport& report) {
+  RETURN_IF_ERROR(cluster.AllowSlotOrder());
+  RdbInput input("the snapshot of Redis", read, if_unsupported, SystemClock().WallMicros() / 1000);
+  Consent consent(if_unsupported == IfUnsupported::kSkip, "--skip-unsupported");
+  const Result<std::uint64_t> keys = StoreInShards(cluster, input, consent, report.console());
+  if (!keys.ok()) {
+    Say("beach", "note: the cluster may have only some keys of Redis; copy again with --replace");
+    return keys.error();
+  }
+  for (const std::string& note : input.Notes()) Say("beach", note);
+  RETURN_IF_ERROR(report.Event("copied", "copied " + Counted(*keys, "key")));
+  return input.skipped() + consent.accepted();
+}
 
 Status CheckCopyMayDelete(const CopyArguments& arguments, const FollowPosition& position,
                           FollowTarget& target) {

@@ -12,33 +12,273 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "beachdb/result.h"
 #include "io/clock.h"
+#include "protocol/request.h"
 #include "protocol/words.h"
+#include "rdb_keys/command_rewriter.h"
+#include "service/keyspace.h"
 #include "service/time_units.h"
 #include "tools/cli/consent.h"
 #include "tools/import/rdb_input.h"
-#include "tools/migrate/command_batch.h"
 #include "tools/migrate/ending.h"
 #include "tools/migrate/follow_report.h"
 #include "tools/migrate/follow_target.h"
 #include "tools/migrate/migrate.h"
+#include "tools/migrate/redis_connection.h"
 #include "tools/migrate/replica_link.h"
 #include "tools/migrate/snapshot_copy.h"
-#include "tools/migrate/source_watch.h"
+#include "tools/migrate/write_mark.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
+
+// Collects the commands of Redis's replication stream, and applies them to beachd in batches.
+//
+// A batch consists of whole steps. A step is a transaction, or one command outside a transaction,
+// so the stored position is never within a transaction. This class is not thread-safe.
+class CommandBatch {
+ public:
+  // `position` is the stored position, and Flush keeps it up to date. It and `target` must outlive
+  // this object.
+  CommandBatch(FollowTarget& target, FollowPosition& position, IfUnsupported if_unsupported)
+      : target_(target),
+        position_(position),
+        if_unsupported_(if_unsupported),
+        database_(position.database) {}
+
+  // Adds the command that ends at `offset` of the stream.
+  Status Add(protocol::Arguments command, std::uint64_t offset);
+  // Applies the complete steps. If a step fails and is not skipped, the steps before it are
+  // applied, and the object must not be used again.
+  Status Flush();
+
+  bool has_steps() const { return !steps_.empty(); }
+  bool is_full() const;
+  std::uint64_t applied_commands() const { return applied_commands_; }
+
+ private:
+  struct Step {
+    std::size_t end;  // the end of the step in commands_
+    std::uint64_t offset;
+    std::uint64_t database;
+    std::uint64_t added_commands;
+    std::uint64_t skipped;  // the commands of this step that were left out
+  };
+
+  // Returns kNotSupported with the reason if BeachDB cannot run the command.
+  Status AddWrite(protocol::Arguments command);
+  // Applies the steps in [first, end).
+  Status ApplySteps(std::size_t first, std::size_t end);
+  // Stores `next` without the commands of a refused step, and counts them in it. Returns an error
+  // if they may not be skipped.
+  Status SkipStep(std::string_view commands, FollowPosition& next, const Error& refusal);
+
+  FollowTarget& target_;
+  FollowPosition& position_;
+  const IfUnsupported if_unsupported_;
+  rdb_keys::CommandRewriter rewriter_;
+  std::uint64_t database_;
+  bool in_transaction_ = false;
+  std::string commands_;
+  std::vector<Step> steps_;
+  std::uint64_t added_commands_ = 0;
+  std::uint64_t skipped_in_step_ = 0;
+  std::uint64_t applied_commands_ = 0;
+};
+
+bool CommandBatch::is_full() const {
+  constexpr std::size_t kCommandsMax = 1024;
+  constexpr std::size_t kBytesMax = 1u << 20;
+  return has_steps() && (steps_.back().added_commands - applied_commands_ >= kCommandsMax ||
+                         steps_.back().end >= kBytesMax);
+}
+
+Status CommandBatch::AddWrite(protocol::Arguments command) {
+  ASSIGN_OR_RETURN(const protocol::Arguments words,
+                   rewriter_.Rewrite(command, SystemClock().WallMicros() / 1000));
+  if (words.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const bool exists, target_.HasCommand(words[0]));
+  if (!exists) return Error(Code::kNotSupported, "beachd does not have this command");
+  const bool needs_database =
+      !protocol::Is(words[0], "flushall") && !protocol::Is(words[0], "function") &&
+      !protocol::Is(words[0], "publish") && !protocol::Is(words[0], "spublish");
+  if (needs_database && database_ >= service::kDatabases)
+    return Error(Code::kNotSupported, "BeachDB has only the databases 0 to 15");
+  AppendFollowedCommand(commands_, needs_database ? database_ : 0, words);
+  ++added_commands_;
+  return OkStatus();
+}
+
+Status CommandBatch::Add(protocol::Arguments command, std::uint64_t offset) {
+  if (protocol::Is(command[0], "multi")) {
+    in_transaction_ = true;
+  } else if (protocol::Is(command[0], "exec")) {
+    in_transaction_ = false;
+  } else if (protocol::Is(command[0], "select") && command.size() == 2) {
+    const std::int64_t number = protocol::ParseInteger(command[1]).value_or(-1);
+    if (number < 0) return Error(Code::kInvalidArgument, "Redis has selected an invalid database");
+    database_ = static_cast<std::uint64_t>(number);
+  } else if (const Status added = AddWrite(command); !added.ok()) {
+    const std::string what =
+        fmt::format("{} {} in database {}, at offset {}: {}", EscapeBytes(command[0]),
+                    command.size() > 1 ? EscapeBytes(command[1]) : "", database_, offset,
+                    added.error().message());
+    if (added.error().code() != Code::kNotSupported)
+      return Error(added.error().code(), "cannot apply " + what);
+    if (if_unsupported_ == IfUnsupported::kRefuse) {
+      return Error(Code::kInvalidArgument,
+                   "cannot apply " + what + "; --skip-unsupported continues without it");
+    }
+    Say("beach", "skipped " + what);
+    ++skipped_in_step_;
+  }
+  if (!in_transaction_) {
+    steps_.push_back(
+        {commands_.size(), offset, database_, added_commands_, std::exchange(skipped_in_step_, 0)});
+  }
+  return OkStatus();
+}
+
+Status CommandBatch::SkipStep(std::string_view commands, FollowPosition& next,
+                              const Error& refusal) {
+  const std::string write = fmt::format("the write that ends at offset {}", next.offset);
+  // Other errors, such as a full disk, are not caused by the step.
+  if (refusal.code() != Code::kInvalidArgument && refusal.code() != Code::kNotSupported)
+    return RefusedWrite(refusal, write, "; the next run starts with this write");
+  if (if_unsupported_ == IfUnsupported::kRefuse) {
+    return RefusedWrite(refusal, write,
+                        "; all earlier writes are applied, and the next run starts with this one: "
+                        "remove the cause, skip the write with --skip-unsupported, or end the "
+                        "migration with --detach");
+  }
+  // The report comes first, so that no step is skipped silently if the process is killed.
+  Say("beach", RefusedWrite(refusal, write, "").message());
+  RETURN_IF_ERROR(types::Chunk{.rows = commands}.VisitRows([&](types::Row row) -> Result<bool> {
+    ++next.skipped;
+    Say("beach",
+        fmt::format("skipped {} {} in database {}; its keys may now differ from Redis",
+                    EscapeBytes(row[1]), row.size() > 2 ? EscapeBytes(row[2]) : "", row[0]));
+    return true;
+  }));
+  return target_.Apply("", next);
+}
+
+Status CommandBatch::ApplySteps(std::size_t first, std::size_t end) {
+  const std::size_t begin = first == 0 ? 0 : steps_[first - 1].end;
+  const Step& last = steps_[end - 1];
+  FollowPosition next = position_;
+  next.offset = last.offset;
+  next.database = last.database;
+  for (std::size_t i = first; i < end; ++i) next.skipped += steps_[i].skipped;
+  const std::string_view commands = std::string_view(commands_).substr(begin, last.end - begin);
+  Status applied = target_.Apply(commands, next);
+  if (!applied.ok() && applied.error().code() != Code::kBusy && end - first == 1)
+    applied = SkipStep(commands, next, applied.error());
+  if (applied.ok()) {
+    position_ = std::move(next);
+    applied_commands_ = last.added_commands;
+    return OkStatus();
+  }
+  if (applied.error().code() == Code::kBusy || end - first == 1) return applied;
+  // The steps may exceed a limit only together. Otherwise the halving finds the step that fails.
+  const std::size_t middle = first + (end - first) / 2;
+  RETURN_IF_ERROR(ApplySteps(first, middle));
+  return ApplySteps(middle, end);
+}
+
+Status CommandBatch::Flush() {
+  if (steps_.empty()) return OkStatus();
+  const Status applied = ApplySteps(0, steps_.size());
+  commands_.erase(0, steps_.back().end);
+  steps_.clear();
+  return applied;
+}
+
+// Asks Redis once per second for its replication offset, to measure the lag of the follower, and to
+// detect when the applications have stopped writing. This class is not thread-safe.
+class SourceWatch {
+ public:
+  // `id` is the replication ID of the stream that the follower reads.
+  SourceWatch(RedisConnection connection, std::string id)
+      : connection_(std::move(connection)), id_(std::move(id)) {}
+
+  // Takes a sample if one is due, and returns whether it did. Returns kIoError if Redis has begun
+  // another history, whose offsets mean nothing to the follower.
+  Result<bool> Sample();
+  // Returns the lag of a follower that has stored `offset`. Redis counts as quiet if no client has
+  // changed its data between the latest two samples. Keys may still expire.
+  FollowLag LagOf(std::uint64_t offset);
+  // Returns a mark of the writes so far, or nullopt if Redis was written after the latest sample.
+  Result<std::optional<WriteMark>> MarkIfUnchanged();
+  // Returns the INFO of the latest sample.
+  const std::string& info() const { return info_; }
+
+ private:
+  struct Offset {
+    std::uint64_t offset;
+    std::uint64_t nanos;
+  };
+
+  RedisConnection connection_;
+  const std::string id_;
+  std::deque<Offset> ahead_;  // the samples that the follower has not reached, oldest first
+  std::uint64_t due_nanos_ = 0;
+  std::string info_;
+  bool is_quiet_ = false;
+};
+
+Result<bool> SourceWatch::Sample() {
+  if (SystemClock().MonotonicNanos() < due_nanos_) return false;
+  ASSIGN_OR_RETURN(std::string info, connection_.Info());
+  if (const std::string_view id = InfoField(info, "master_replid"); !id.empty() && id != id_)
+    return Error(Code::kIoError, "the replication ID of Redis has changed");
+  const std::uint64_t now = SystemClock().MonotonicNanos();
+  due_nanos_ = now + service::kSecond;
+  const std::int64_t offset =
+      protocol::ParseInteger(InfoField(info, "master_repl_offset")).value_or(-1);
+  const std::string_view writes = InfoField(info, "rdb_changes_since_last_save");
+  if (offset < 0 || writes.empty()) {
+    return Error(Code::kInvalidArgument,
+                 "the INFO of Redis lacks master_repl_offset or rdb_changes_since_last_save, so "
+                 "the lag cannot be measured; copy this server with `beach copy`");
+  }
+  ahead_.push_back({static_cast<std::uint64_t>(offset), now});
+  // A replica without its primary does not see the writes.
+  is_quiet_ = HaveSameChanges(info_, info) && InfoField(info, "master_link_status") != "down";
+  info_ = std::move(info);
+  return true;
+}
+
+Result<std::optional<WriteMark>> SourceWatch::MarkIfUnchanged() {
+  ASSIGN_OR_RETURN(WriteMark mark, WriteMark::Take(connection_));
+  is_quiet_ = is_quiet_ && HaveSameChanges(info_, mark.info);
+  return is_quiet_ ? std::optional(std::move(mark)) : std::nullopt;
+}
+
+FollowLag SourceWatch::LagOf(std::uint64_t offset) {
+  while (!ahead_.empty() && ahead_.front().offset <= offset) ahead_.pop_front();
+  FollowLag lag{.offset = offset, .is_source_quiet = is_quiet_};
+  if (ahead_.empty()) return lag;
+  lag.bytes = ahead_.back().offset - offset;
+  lag.seconds = (SystemClock().MonotonicNanos() - ahead_.front().nanos) / service::kSecond;
+  return lag;
+}
 
 // While this object exists, SIGINT and SIGTERM print a warning before they end the process.
 class InterruptWarning {
