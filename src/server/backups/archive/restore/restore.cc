@@ -4,15 +4,16 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "archive/base_record.h"
 #include "archive/catalog.h"
 #include "archive/restore/base_reader.h"
 #include "archive/restore/expiry_clock.h"
-#include "archive/restore/kept_files.h"
 #include "archive/restore/restore_target.h"
 #include "archive/restore/segment_chain.h"
 #include "archive/restore/time_text.h"
@@ -22,6 +23,7 @@
 #include "beachdb/db.h"
 #include "format/file_names.h"
 #include "io/environment.h"
+#include "io/file_system.h"
 #include "raft_store/applied_state.h"
 #include "server_base/data_directory.h"
 
@@ -30,6 +32,48 @@ namespace {
 
 // Archived batches are combined into writes of about this size.
 constexpr std::size_t kReplayWriteBytes = 1u << 20;
+
+Result<bool> SyncIfMatching(FileSystem& fs, const std::string& path, const BaseFile& wanted,
+                            const std::function<Status(File&)>& sync) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kReadWrite));
+  ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
+  if (size != wanted.size) return false;
+  FileHasher hasher;
+  std::string buffer(std::min<std::uint64_t>(size, 1u << 20), '\0');
+  for (std::uint64_t offset = 0; offset < size; offset += buffer.size()) {
+    ASSIGN_OR_RETURN(const std::size_t read, file->ReadAt(offset, buffer));
+    hasher.Add({buffer.data(), read});
+  }
+  if (hasher.hash() != wanted.hash) return false;
+  RETURN_IF_ERROR(sync(*file));
+  return true;
+}
+
+// Finds the files of a base that an interrupted restore has already downloaded. Only their contents
+// count, so it does not matter which state that restore wanted, or how it ended.
+//
+// Calls `sync` for the files in `folder` that match the record, and removes everything else there.
+// Returns the files of the record that are still missing.
+Result<std::vector<BaseFile>> KeepMatchingFiles(FileSystem& fs, const std::string& folder,
+                                                const BaseRecord& record,
+                                                const std::function<Status(File&)>& sync) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
+  std::set<std::string> kept;
+  for (const std::string& name : names) {
+    const std::string path = JoinPath(folder, name);
+    const BaseFile* const wanted = record.Find(name);
+    ASSIGN_OR_RETURN(const bool matches, wanted != nullptr ? SyncIfMatching(fs, path, *wanted, sync)
+                                                           : Result<bool>(false));
+    if (matches) {
+      kept.insert(name);
+    } else {
+      RETURN_IF_ERROR(RemoveTree(fs, path));
+    }
+  }
+  std::vector<BaseFile> missing = record.files;
+  std::erase_if(missing, [&](const BaseFile& file) { return kept.contains(file.name); });
+  return missing;
+}
 
 Status RemoveClusterState(Db& db) {
   // A database that only the library has used may have its own keys under the prefix.
