@@ -1,18 +1,110 @@
 #include "history/differences.h"
 
+#include <cstddef>
+#include <map>
 #include <memory>
 #include <utility>
 
 #include "base/try.h"
 #include "format/file_names.h"
-#include "history/body_replay.h"
+#include "history/base_copy.h"
 #include "history/catalog_replay.h"
 #include "history/key_replay.h"
+#include "types/body_keys.h"
 #include "types/snapshot_records.h"
 #include "types/transfer/contents.h"
 
 namespace beachdb::history {
 namespace {
+
+constexpr std::size_t kBodyKeySize = types::kPartPrefixSize - 1;
+
+// Rebuilds chosen bodies of collections at both ends of an interval. A rename can give any body to
+// a matching key, so the writes of all bodies are spooled until the keys have been replayed.
+//
+// The class is not thread-safe, and the arguments must outlive it.
+class BodyReplay {
+ public:
+  BodyReplay(Reading& reading, const RemoteBase& base, std::unique_ptr<File> spool)
+      : reading_(reading), base_(base), spool_(std::move(spool)) {}
+
+  Status SpoolBatch(const Commit& commit, std::string_view batch);
+
+  // Brings the bodies whose types::BodyKey is in `wanted` to their state at the end of the
+  // interval, and returns a snapshot of its start. Siblings assign the same IDs, so each shard
+  // needs an empty `target` of its own.
+  Result<Snapshot> Rebuild(const FinalShard& shard, const Db& wanted, Db& target);
+
+ private:
+  Status Apply(const FinalShard& shard, Spool::Extent SpooledLog::*part, const Db& wanted,
+               Db& target);
+
+  Reading& reading_;
+  const RemoteBase& base_;
+  Spool spool_;
+  std::map<cluster::ShardNumber, SpooledLog> spooled_;
+};
+
+bool WritesBodies(const BatchOp& op) {
+  if (op.key.starts_with(types::kBodyPrefix)) return op.kind != Kind::kGuard;
+  return op.kind == Kind::kDeleteRange && op.key < types::kBodyPrefix &&
+         op.value > types::kBodyPrefix;
+}
+
+Result<bool> WritesWantedBody(const BatchOp& op, const Db& wanted) {
+  const std::string_view body = op.key.substr(0, kBodyKeySize);
+  if (op.kind != Kind::kDeleteRange) {
+    std::string empty;
+    return wanted.Get(body, &empty);
+  }
+  Iterator at = wanted.NewIterator({.lower = body, .upper = op.value});
+  at.SeekToFirst();
+  RETURN_IF_ERROR(at.status());
+  return at.Valid();
+}
+
+Status BodyReplay::SpoolBatch(const Commit& commit, std::string_view batch) {
+  std::string kept(kBatchHeaderSize, '\0');
+  BatchReader reader(batch);
+  for (BatchOp op{}; reader.Next(op);) {
+    if (WritesBodies(op)) RETURN_IF_ERROR(AppendBatchOp(kept, op));
+  }
+  if (BatchCount(kept) == 0) return OkStatus();
+  return spool_.Append(commit, kept, spooled_[commit.shard].ExtentOf(commit));
+}
+
+Result<Snapshot> BodyReplay::Rebuild(const FinalShard& shard, const Db& wanted, Db& target) {
+  BaseCopy copy(reading_, base_, target, types::ScanValues::kRead);
+  bool wants_any = false;
+  RETURN_IF_ERROR(
+      VisitAll(reading_, wanted, [&](std::string_view body, std::string_view /*empty*/) {
+        wants_any = true;
+        return copy.AddRange(service::KeyRange::OfPrefix(body),
+                             [](std::string_view) { return true; });
+      }));
+  RETURN_IF_ERROR(copy.Finish());
+  if (!wants_any) return target.GetSnapshot();
+  RETURN_IF_ERROR(Apply(shard, &SpooledLog::before, wanted, target));
+  Snapshot start = target.GetSnapshot();
+  RETURN_IF_ERROR(Apply(shard, &SpooledLog::during, wanted, target));
+  return start;
+}
+
+Status BodyReplay::Apply(const FinalShard& shard, Spool::Extent SpooledLog::*part, const Db& wanted,
+                         Db& target) {
+  BatchingWriter writer(target);
+  const auto apply = [&](const Commit& /*commit*/, std::string_view batch) -> Status {
+    BatchReader reader(batch);
+    for (BatchOp op{}; reader.Next(op);) {
+      ASSIGN_OR_RETURN(const bool is_wanted, WritesWantedBody(op, wanted));
+      if (is_wanted) RETURN_IF_ERROR(writer.Apply(op));
+    }
+    return OkStatus();
+  };
+  for (const cluster::ShardNumber log : shard.logs)
+    RETURN_IF_ERROR(spool_.Visit(reading_, spooled_[log].*part, apply));
+  return writer.Flush();
+}
 
 Result<types::Digest> DigestAt(const KeyState& state, std::uint64_t now_ms) {
   ASSIGN_OR_RETURN(const types::Contents all, types::ContentsOf(*state.records, *state.record));
