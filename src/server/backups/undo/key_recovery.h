@@ -13,12 +13,13 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "base/random.h"
+#include "types/transfer/contents.h"
 #include "undo/decision.h"
-#include "undo/live_key.h"
 #include "undo/live_server.h"
 
 namespace beachdb::undo {
@@ -35,6 +36,17 @@ struct RecoveryOptions {
   // its result, or one without a write.
   std::function<Status(const KeyChange& first)> prepare = {};
   std::function<Result<KeyResult>(const KeyChange&, const Decision&)> review = {};
+};
+
+// The reply of BEACH.DIGEST. For a large key, the text of the digest only names the kind of value,
+// and its time is the expiry time of the key.
+struct LiveKey {
+  static Result<LiveKey> Parse(const Answer& answer);
+
+  bool is_large() const { return digest.text.starts_with("large-"); }
+
+  types::Digest digest;
+  std::uint64_t now_ms = 0;  // by the server's expiry clock
 };
 
 class KeyRecovery {
