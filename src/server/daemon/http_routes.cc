@@ -3,14 +3,20 @@
 #include <algorithm>
 #include <memory>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "base/base64.h"
+#include "base/json_object.h"
+#include "base/strings.h"
 #include "base/try.h"
+#include "base/utf8.h"
+#include "beachdb/result.h"
 #include "commands/command_runner.h"
 #include "commands/keys/key_scan.h"
-#include "daemon/http_json.h"
 #include "inspector/page.h"
 #include "inspector/routes.h"
 #include "protocol/reply.h"
@@ -35,6 +41,109 @@ constexpr std::string_view kKeyPath = "/v1/keys/";
 constexpr const char* kIndex =
     "/health\n/ready\n/metrics\n/status\n/v1/keys/KEY?db=\n/v1/"
     "range?from=&to=&prefix=&reverse=&limit=&db=\n";
+
+// Builds the JSON response to a key or range request. JSON escaping can make the body six times as
+// large as the stored bytes, so its size is computed and checked against the client-memory limit
+// before it is allocated.
+//
+// This class is not thread-safe.
+class JsonBody {
+ public:
+  // Appends text that is already JSON.
+  void Raw(std::string json) { parts_.push_back({std::move(json)}); }
+  // Appends a field in the format of JsonObject::Bytes. The bytes must stay valid until Finish.
+  void Bytes(std::string_view name, std::string_view bytes);
+  // Appends a record as a JSON object. The expiry time is omitted if `expires_at_ms` is 0.
+  void Record(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
+  // Works like Record for a collection, which has a null value and the name of its type.
+  void Collection(std::string_view key, std::string_view type, std::uint64_t expires_at_ms);
+
+  // Encodes the body and returns the response. Returns an error if the body exceeds
+  // max-request-size or client-memory, or if the monotonic clock passes `deadline`.
+  Result<HttpResponse> Finish(service::Service& service, std::uint64_t deadline) const;
+
+ private:
+  struct Part {
+    std::string json;
+    std::string_view bytes = {};  // raw bytes that are escaped and written after `json`
+    bool base64 = false;
+  };
+
+  void EndRecord(std::uint64_t expires_at_ms);
+  // Passes the body to `emit` in small pieces, and stops at its first error.
+  template <typename Emit>
+  Status Encode(Emit emit) const;
+
+  std::vector<Part> parts_;
+};
+
+void JsonBody::Bytes(std::string_view name, std::string_view bytes) {
+  const bool base64 = !IsUtf8(bytes);
+  parts_.push_back({fmt::format("\"{}{}\":\"", name, base64 ? "_base64" : ""), bytes, base64});
+  Raw("\"");
+}
+
+void JsonBody::Record(std::string_view key, std::string_view value, std::uint64_t expires_at_ms) {
+  Raw("{");
+  Bytes("key", key);
+  parts_.back().json += ',';
+  Bytes("value", value);
+  EndRecord(expires_at_ms);
+}
+
+void JsonBody::Collection(std::string_view key, std::string_view type,
+                          std::uint64_t expires_at_ms) {
+  Raw("{");
+  Bytes("key", key);
+  parts_.back().json += fmt::format(R"(,"value":null,"type":"{}")", type);
+  EndRecord(expires_at_ms);
+}
+
+void JsonBody::EndRecord(std::uint64_t expires_at_ms) {
+  parts_.back().json +=
+      expires_at_ms != 0 ? fmt::format(",\"expires_at_ms\":{}}}", expires_at_ms) : "}";
+}
+
+template <typename Emit>
+Status JsonBody::Encode(Emit emit) const {
+  // Values are encoded in pieces of this size. Base64 encodes 3 bytes at a time, so a multiple of 3
+  // ensures that only the last piece ends with padding.
+  constexpr std::size_t kPieceBytes = 3 * 4096;
+  for (const Part& part : parts_) {
+    RETURN_IF_ERROR(emit(part.json));
+    for (std::string_view rest = part.bytes; !rest.empty();) {
+      std::size_t size = std::min(rest.size(), kPieceBytes);
+      // Extend the piece so that it does not split a UTF-8 character.
+      while (!part.base64 && size < rest.size() && (rest[size] & 0xc0) == 0x80) ++size;
+      const std::string piece =
+          part.base64 ? Base64Encode(rest.substr(0, size)) : JsonQuote(rest.substr(0, size));
+      RETURN_IF_ERROR(emit(part.base64 ? std::string_view(piece)
+                                       : std::string_view(piece).substr(1, piece.size() - 2)));
+      rest.remove_prefix(size);
+    }
+  }
+  return OkStatus();
+}
+
+Result<HttpResponse> JsonBody::Finish(service::Service& service, std::uint64_t deadline) const {
+  const std::uint64_t size_max = service.settings.max_request_size;
+  std::size_t size = 0;
+  RETURN_IF_ERROR(Encode([&](std::string_view piece) -> Status {
+    size += piece.size();
+    if (size <= size_max) return service::CheckDeadline(service, deadline);
+    service.metrics.too_large.Add();
+    return service::InvalidArgument("the JSON would be larger than " + FormatBytes(size_max) +
+                                    " (max-request-size): read the value through the main port");
+  }));
+  HttpResponse response{.charge = std::make_shared<service::Charge>(service.memory)};
+  RETURN_IF_ERROR(response.charge->Grow(size));
+  response.body.reserve(size);
+  RETURN_IF_ERROR(Encode([&](std::string_view piece) {
+    response.body += piece;
+    return service::CheckDeadline(service, deadline);
+  }));
+  return response;
+}
 
 // Serves one HTTP request with a temporary session, whose commands run on the calling thread.
 class HttpReader {

@@ -9,10 +9,16 @@
 #include "base/try.h"
 #include "commands/keys/sweep.h"
 #include "replication/shards/replica_pools.h"
+#include "search/index_state.h"
+#include "service/limits/work.h"
 #include "service/notify/key_events.h"
+#include "service/search/index_updates.h"
 #include "service/session/downloads.h"
 #include "service/time_units.h"
+#include "service/write/wait.h"
 #include "types/body_keys.h"
+#include "types/metadata.h"
+#include "types/snapshot_records.h"
 
 namespace beachdb::server {
 namespace {
@@ -23,6 +29,189 @@ constexpr std::uint64_t kIndexRoundInterval = 2 * service::kMillisecond;
 constexpr std::size_t kSweepsPerRound = 16;
 
 }  // namespace
+
+// ---- unreachable bodies ------------------------------------------------------------------------
+
+BodyFinder::Round BodyFinder::RunRound(const Db& db) {
+  CheckDueBlocks(db);
+  CheckDeletedNames(db);
+  const std::uint64_t now = shard_.service.clock.MonotonicNanos();
+  const bool is_routine_due = now >= routine_due_at_;
+  if (is_routine_due) {
+    routine_due_at_ = now + service::kSecond / 2;
+    CheckLargeBodies(db);
+  }
+  if (is_routine_due || walk_.has_found)
+    walk_ = Examine(db, {walk_.next_id}, service::kBodiesPerSweep);
+  if (walk_.has_found) round_.has_more = true;
+  return std::exchange(round_, {});
+}
+
+void BodyFinder::CheckDueBlocks(const Db& db) {
+  constexpr std::uint64_t kIds = service::BodySchedule::kBlockIds;
+  for (std::uint64_t reads = 0; reads < service::kBodiesPerSweep;) {
+    const std::optional<std::uint64_t> block =
+        shard_.body_schedule.TakeDueBlock(shard_.log.EstimatedMs());
+    if (!block) return;
+    reads += 1 + Examine(db, {*block, *block + kIds}, kIds).lookups;
+  }
+  round_.has_more = true;
+}
+
+// A search runs to its end before the next one begins, so frequent deletes cannot starve high IDs.
+void BodyFinder::CheckDeletedNames(const Db& db) {
+  if (!deleted_names_) {
+    std::optional<service::KeyRange> names = shard_.body_schedule.TakeNames();
+    if (!names) return;
+    deleted_names_ = Search{.names = *std::move(names)};
+  }
+  deleted_names_->first_id = Examine(db, *deleted_names_, 4 * service::kBodiesPerSweep).next_id;
+  if (deleted_names_->first_id == 0) {
+    deleted_names_.reset();
+  } else {
+    round_.has_more = true;
+  }
+}
+
+void BodyFinder::CheckLargeBodies(const Db& db) {
+  for (std::uint64_t i = 0; i < service::kBodiesPerSweep; ++i) {
+    last_large_id_ = shard_.body_schedule.LargeAfter(last_large_id_);
+    if (last_large_id_ == 0) return;
+    if (Examine(db, {last_large_id_, last_large_id_ + 1}, 1).lookups == 0)
+      shard_.body_schedule.ForgetLarge(last_large_id_);
+  }
+}
+
+BodyFinder::Progress BodyFinder::Examine(const Db& db, const Search& search,
+                                         std::uint64_t lookups_max) {
+  constexpr std::uint64_t kOwnerWorkMax = 4u << 20;
+  const std::string from = types::OwnerKey(search.first_id), to = types::OwnerKey(search.end_id);
+  Iterator owner = db.NewIterator(ScanOptions{.lower = from, .upper = to});
+  Progress progress;
+  std::pair<std::uint64_t, std::uint64_t> run;
+  std::uint64_t run_length = 0, passed_work = 0;
+  const auto end_run = [&] {
+    if (std::exchange(run_length, 0) > 0) round_.unreachable.insert(run);
+  };
+  for (owner.SeekToFirst(); owner.Valid(); owner.Next()) {
+    const std::uint64_t id = types::IdOf(owner.key()).value_or(0);
+    if (progress.lookups == lookups_max || passed_work > kOwnerWorkMax) {
+      progress.next_id = id;
+      break;
+    }
+    const std::string_view name = owner.value();
+    if (name < search.names.from || (!search.names.to.empty() && name >= search.names.to)) {
+      passed_work += service::kEntryWork + name.size();
+      end_run();
+      continue;
+    }
+    ++progress.lookups;
+    const bool is_unreachable = CheckBody(db, id, name);
+    if (is_unreachable) {
+      run = {run_length++ == 0 ? id : run.first, id + 1};
+      progress.has_found = true;
+    }
+    if (!is_unreachable || run_length == service::kBodiesPerSweep) end_run();
+  }
+  end_run();
+  if (!owner.status().ok()) round_.status = owner.status();
+  return progress;
+}
+
+bool BodyFinder::CheckBody(const Db& db, std::uint64_t id, std::string_view name) {
+  constexpr std::uint64_t kRestMs = 1000;
+  KeyLookup metadata{name};
+  db.LookupKeys({&metadata, 1}, {}, UINT64_MAX, shard_.log.NowMs());
+  if (!metadata.status.ok()) {
+    round_.status = metadata.status;
+    return false;
+  }
+  const std::uint64_t soonest_ms = shard_.log.EstimatedMs() + kRestMs;
+  if (!metadata.value || !metadata.marked() || !types::MayHaveBody(metadata.value->view(), id)) {
+    shard_.body_schedule.CheckAt(id, soonest_ms);  // The sweep may fail.
+    return true;
+  }
+  const std::uint64_t expiry_ms = metadata.expires_at_ms;
+  if (expiry_ms != 0) round_.first_expiry_ms = std::min(round_.first_expiry_ms, expiry_ms);
+  shard_.body_schedule.NoteMetadata(metadata.value->view(),
+                                    expiry_ms == 0 ? 0 : std::max(expiry_ms, soonest_ms));
+  return false;
+}
+
+// ---- search indexes ----------------------------------------------------------------------------
+
+Status IndexUpkeep::RunRound() {
+  // The writes of clients wait behind the steps of one round.
+  constexpr std::size_t kStepsPerRound = 2;
+  if (!sender_.idle()) return OkStatus();
+  has_backlog_ = false;
+  const std::uint64_t now = shard_.service.clock.MonotonicNanos();
+  std::erase_if(paused_until_, [now](const auto& pause) { return pause.second <= now; });
+  if (const std::optional<std::string> failure = sender_.TakeFailure()) {
+    // A step that has met a limit may have taken long, and fails again until an operator acts.
+    const bool is_lasting = failure->find("': ERR") != std::string::npos;
+    paused_until_[latest_step_] = now + (is_lasting ? 10 * service::kSecond : service::kSecond / 2);
+    const bool is_passing = failure->find("TRYAGAIN") != std::string::npos ||
+                            failure->find("UNKNOWN") != std::string::npos;
+    if (!is_passing) return Error(Code::kIoError, *failure);
+  }
+  const std::shared_ptr<Db> db = shard_.db.Current();
+  types::SnapshotRecords records(*db);
+  ASSIGN_OR_RETURN(const std::vector<search::Index> indexes,
+                   search::ListIndexes(records, std::nullopt));
+  std::vector<Step> steps;
+  for (const search::Index& index : indexes) {
+    if (!service::HoldsIndexesOf(shard_, index.database)) continue;
+    ASSIGN_OR_RETURN(const auto backfill, search::Backfill::Read(records, index.keys));
+    if (backfill) steps.push_back({"backfill", std::to_string(index.id)});
+    ASSIGN_OR_RETURN(const bool needs_sweep, NeedsSweep(*db, records, index));
+    if (needs_sweep) steps.push_back({"due", std::to_string(index.id)});
+  }
+  std::erase_if(steps, [this](const Step& step) { return paused_until_.contains(step); });
+  if (steps.empty()) return OkStatus();
+  // The indexes take turns. A round has only one kind of step, so that a failure names its cause.
+  latest_step_ = steps[rounds_++ % steps.size()];
+  for (std::size_t i = 0; i < kStepsPerRound; ++i) sender_.Sweep(latest_step_);
+  has_backlog_ = true;
+  return OkStatus();
+}
+
+Result<bool> IndexUpkeep::NeedsSweep(const Db& db, types::Records& records,
+                                     const search::Index& index) const {
+  constexpr std::uint64_t kPassedRecordsMax = 256;
+  ASSIGN_OR_RETURN(const auto counters, search::Counters::Read(records, index.keys));
+  const std::string from = index.keys.DueKey(counters.due_from());
+  const std::string to = index.keys.DueKey({shard_.log.EstimatedMs() + 1, 0, 0});
+  if (from >= to) return false;
+  Iterator at = db.NewIterator(ScanOptions{.lower = from, .upper = to});
+  at.SeekToFirst();
+  if (at.skipped_entries() > kPassedRecordsMax) return true;
+  // The due records of fields wait for the cleanup of their hashes.
+  for (std::uint64_t seen = 0; at.Valid() && seen < kPassedRecordsMax; at.Next(), ++seen) {
+    ASSIGN_OR_RETURN(const search::Due due, index.keys.DueOf(at.key()));
+    if (due.field == search::Due::kWholeDocument) return true;
+  }
+  RETURN_IF_ERROR(at.status());
+  return false;
+}
+
+// ---- commands that wait for a time -------------------------------------------------------------
+
+std::uint64_t WaitAlarm::Tick(std::uint64_t now) {
+  constexpr std::uint64_t kIntervalMin = 10 * service::kMillisecond;
+  if (now < quiet_until_) return quiet_until_;
+  const std::uint64_t due_ms = shard_.waiters.next_retry_ms();
+  if (due_ms == service::kForever) return service::kForever;
+  const std::uint64_t now_ms = shard_.log.EstimatedMs();
+  if (due_ms > now_ms) return service::EndOfWait(now, due_ms - now_ms);
+  if (!sender_.leads()) return service::kForever;
+  // If the command fails, the time stays due.
+  if (sender_.idle()) sender_.Sweep({"waiters"});
+  quiet_until_ = now + kIntervalMin;
+  return quiet_until_;
+}
+
+// ---- the sweeper -------------------------------------------------------------------------------
 
 Sweeper::Sweeper(service::Shard& shard, net::Network& network, cluster::ReplicaPools* pools,
                  const Submit& submit)

@@ -4,8 +4,8 @@
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
 //   - While its shard sleeps, it has the time logged when a TTL has ended.
 // It also drives the return of unconfirmed jobs (receipts/returner.h), eviction
-// (eviction_thread.h), the search indexes (index_upkeep.h), and the commands that wait for a time
-// (wait_alarm.h).
+// (eviction_thread.h), the search indexes (IndexUpkeep), and the commands that wait for a time
+// (WaitAlarm).
 //
 // The sweeper reads in the background, so that the sequencer finds the records in memory. It does
 // one small round at a time, and in a cluster it works only on the leader. A command that fails,
@@ -19,27 +19,128 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
-#include "daemon/body_finder.h"
 #include "daemon/eviction_thread.h"
-#include "daemon/index_upkeep.h"
 #include "daemon/purger.h"
 #include "daemon/receipts/returner.h"
 #include "daemon/server_command.h"
-#include "daemon/wait_alarm.h"
 #include "net/network.h"
 #include "replication/task_thread.h"
+#include "search/catalog.h"
 #include "service/service.h"
+#include "service/shard.h"
 
 namespace beachdb::cluster {
 struct ReplicaPools;
 }
 
 namespace beachdb::server {
+
+// Has a shard's sequencer run the blocked commands whose WaitFor::retry_at_ms has come. It sends a
+// command for that, which also wakes a shard that sleeps.
+//
+// Thread safety: one thread calls Tick.
+class WaitAlarm {
+ public:
+  WaitAlarm(service::Shard& shard, const CommandSender::Submit& submit)
+      : shard_(shard), sender_(shard, submit) {}
+
+  // Sends the command if it is due, and returns the time of the next call.
+  std::uint64_t Tick(std::uint64_t now);
+
+ private:
+  service::Shard& shard_;
+  CommandSender sender_;
+  std::uint64_t quiet_until_ = 0;
+};
+
+// Finds the work of a shard's search indexes, and sends it to the sequencer in short steps: the
+// backfill of a new index, and the removal of the documents that have expired. It is a part of the
+// sweeper, and works only on the leader.
+//
+// Thread safety: one thread at a time calls RunRound. Any thread may call has_backlog.
+class IndexUpkeep {
+ public:
+  IndexUpkeep(service::Shard& shard, const CommandSender::Submit& submit)
+      : shard_(shard), sender_(shard, submit) {}
+
+  // Sends a few steps, unless the earlier ones are still running. Returns an error if it cannot
+  // read the indexes, or if an earlier step has failed for a reason that may last.
+  Status RunRound();
+  // Returns whether the next round should follow soon.
+  bool has_backlog() const { return has_backlog_; }
+
+ private:
+  using Step = std::vector<std::string>;  // the arguments of BEACH.SWEEP
+
+  // Returns whether the index has expired documents, or many deleted due records to pass.
+  Result<bool> NeedsSweep(const Db& db, types::Records& records, const search::Index& index) const;
+
+  service::Shard& shard_;
+  CommandSender sender_;
+  std::atomic<bool> has_backlog_{false};
+  std::size_t rounds_ = 0;
+  Step latest_step_;
+  // A step that fails, such as on a full disk, must not keep the sequencer busy.
+  std::map<Step, std::uint64_t> paused_until_;
+};
+
+// Finds the unreachable bodies of a shard for its sweeper. It looks where the shard's BodySchedule
+// points, so the number of other bodies hardly delays it. As a safety net, it also walks slowly
+// over all bodies. Each live body that it meets goes into the schedule again.
+//
+// Thread safety: one thread at a time uses a finder.
+class BodyFinder {
+ public:
+  struct Round {
+    // Each range of IDs [first, second) has up to kBodiesPerSweep bodies, which are all
+    // unreachable.
+    std::set<std::pair<std::uint64_t, std::uint64_t>> unreachable;
+    bool has_more = false;                       // If true, the next round should follow soon.
+    std::uint64_t first_expiry_ms = UINT64_MAX;  // of the live bodies that were seen
+    Status status;  // The round continues after a read error, and reports the last one.
+  };
+
+  explicit BodyFinder(service::Shard& shard) : shard_(shard) {}
+
+  // Looks up at most about 2,000 keys.
+  Round RunRound(const Db& db);
+
+ private:
+  struct Search {
+    std::uint64_t first_id = 0;
+    std::uint64_t end_id = UINT64_MAX;
+    service::KeyRange names = {};  // Bodies with other names are passed without a lookup.
+  };
+  struct Progress {
+    std::uint64_t next_id = 0;  // 0 if the search has ended
+    std::uint64_t lookups = 0;
+    bool has_found = false;
+  };
+
+  Progress Examine(const Db& db, const Search& search, std::uint64_t lookups_max);
+  // Returns whether the body is unreachable, and schedules its next check.
+  bool CheckBody(const Db& db, std::uint64_t id, std::string_view name);
+  void CheckDueBlocks(const Db& db);
+  void CheckDeletedNames(const Db& db);
+  void CheckLargeBodies(const Db& db);
+
+  service::Shard& shard_;
+  Round round_;
+  std::optional<Search> deleted_names_;
+  std::uint64_t last_large_id_ = 0;
+  Progress walk_;
+  std::uint64_t routine_due_at_ = 0;  // for the walk and the large bodies
+};
 
 class Sweeper {
  public:

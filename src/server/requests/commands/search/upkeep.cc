@@ -1,4 +1,4 @@
-// The steps that daemon/index_upkeep.h sends. Each continues at a stored position, so it is safe at
+// The steps that daemon/sweeper.h sends. Each continues at a stored position, so it is safe at
 // any time and on any leader.
 #include <algorithm>
 #include <string>

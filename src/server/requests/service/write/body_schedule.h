@@ -1,4 +1,4 @@
-// Tells the sweeper (daemon/body_finder.h) where bodies may become unreachable. A body can lose its
+// Tells the sweeper (daemon/sweeper.h) where bodies may become unreachable. A body can lose its
 // metadata in three ways without being deleted:
 //   - A TTL ends. The schedule holds the earliest expiry time for each block of IDs.
 //   - A range delete covers its key. The schedule holds a range that encloses all such deletes.

@@ -81,7 +81,7 @@ class Waiters {
   void NoteAllChanged();
   // Notes WaitFor::retry_at_ms of a command that blocks. Returns whether next_retry_ms has changed.
   bool NoteRetry(std::uint64_t at_ms);
-  // Returns a time before which no waiter wants to run again (see daemon/wait_alarm.h).
+  // Returns a time before which no waiter wants to run again (see daemon/sweeper.h).
   std::uint64_t next_retry_ms() const { return next_retry_ms_; }
   // Marks the queues of the waiters that want to run again by `now_ms` as ready.
   void NoteTime(std::uint64_t now_ms);
