@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "archive/restore/time_text.h"
 #include "base/try.h"
+#include "base/utc_time.h"
 #include "beachdb/result.h"
 #include "format/file_names.h"
 #include "history/command_text.h"
@@ -372,7 +372,7 @@ class Recovery {
                        fmt::format("{} later, at {}",
                                    verdict.is_range_deleted ? "a flush or range delete covered it"
                                                             : "it was written",
-                                   archive::TimeText(*verdict.written_ms))};
+                                   TimeText(*verdict.written_ms))};
     }
     ASSIGN_OR_RETURN(const bool fits, cache_.Take(change, decision.value));
     if (!fits) return KeyResult{KeyOutcome::kFailed, cache_.Refusal()};

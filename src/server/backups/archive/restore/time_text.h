@@ -4,12 +4,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/utc_time.h"
 #include "beachdb/result.h"
 
 namespace beachdb::archive {
-
-using beachdb::TimeText;
 
 // Parses a time such as "2026-01-31T09:30:00.250Z", or "@" and the seconds since 1970. A space may
 // replace the "T", the seconds are optional, and the zone may be " UTC" or an offset. A fraction is
