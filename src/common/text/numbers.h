@@ -4,16 +4,13 @@
 #include <cstdint>
 #include <string>
 
+#include <fmt/format.h>
+
 namespace beachdb {
 
 // Returns the number with thousands separators, for example "1,234,567".
 inline std::string Grouped(std::uint64_t number) {
-  std::string text = std::to_string(number);
-  for (std::size_t at = text.size(); at > 3;) {
-    at -= 3;
-    text.insert(at, 1, ',');
-  }
-  return text;
+  return fmt::format("{}", fmt::group_digits(number));
 }
 
 // Returns the number followed by the noun, in the plural if needed: "1 file", "2 entries", "2 keys"
