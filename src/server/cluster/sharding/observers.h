@@ -1,5 +1,5 @@
 // The observers of one node (see observer.h). There is one for each shard that takes commands, and
-// they are divided among the reactors (see observer_group.h). An observer that sees its shard's
+// they are divided among the reactors (see ObserverGroup). An observer that sees its shard's
 // seal is succeeded by those of the two children.
 //
 // Thread safety: any thread may call Post, and the coordinator's thread calls the other functions.
