@@ -1,16 +1,20 @@
 // Implements EVAL, EVALSHA, their read-only forms and SCRIPT.
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "base/try.h"
+#include "beachdb/result.h"
 #include "commands/scripts/script_call.h"
 #include "commands/scripts/script_runtime.h"
-#include "commands/scripts/script_store.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
+#include "protocol/words.h"
+#include "scripts/source.h"
 #include "service/call.h"
 #include "service/errors.h"
 
@@ -19,6 +23,120 @@ namespace {
 
 using scripts::Digest;
 using scripts::Script;
+
+// ---- the stored scripts ------------------------------------------------------------------------
+
+// Scripts are stored in the database, so that EVALSHA finds them on every node and after a restart.
+//
+//   Key, after \xff\xff s   Value
+//   k <digest>              "L" if SCRIPT LOAD stored the script, or "E" if only EVAL did
+//   t <digest>              the script's text
+//   q <slot>                the digest of a script that EVAL stored; the slot is a decimal number
+//   n                       the slot that EVAL uses next
+//
+// A digest is 40 hexadecimal digits. The text has a record of its own, so that EVALSHA of a
+// compiled script does not read it. The slots form a ring: when EVAL reuses one, it deletes the
+// slot's script unless SCRIPT LOAD has stored that too. It passes over the slots of recently used
+// scripts (see RecentScripts in script_runtime.h).
+//
+// The functions of this section require a command that runs on the sequencer.
+
+constexpr std::string_view kScriptsBegin = "\xff\xffs", kScriptsEnd = "\xff\xfft";
+constexpr std::string_view kNextSlotKey = "\xff\xffsn", kSlotPrefix = "\xff\xffsq";
+constexpr char kKindRecord = 'k', kTextRecord = 't';
+
+enum class StoredBy : char { kEval = 'E', kLoad = 'L' };
+
+// The key of one of a script's records. EVALSHA builds one for each call, so it does not allocate.
+class ScriptKey {
+ public:
+  ScriptKey(char record, const Digest& digest) {
+    bytes_[kScriptsBegin.copy(bytes_.data(), kScriptsBegin.size())] = record;
+    digest.view().copy(&bytes_[kScriptsBegin.size() + 1], sizeof(Digest));
+  }
+  std::string_view view() const { return {bytes_.data(), bytes_.size()}; }
+
+ private:
+  std::array<char, kScriptsBegin.size() + 1 + sizeof(Digest)> bytes_ = {};
+};
+
+Result<std::optional<StoredBy>> FindStoredBy(Call& call, const Digest& digest) {
+  const ScriptKey key(kKindRecord, digest);
+  ASSIGN_OR_RETURN(const Found kind, call.Find(key.view()));
+  if (!kind) return std::optional<StoredBy>();
+  return std::optional(kind->bytes == "E" ? StoredBy::kEval : StoredBy::kLoad);
+}
+
+RecentScripts& RecentScriptsOf(Call& call) { return ScriptRuntime::Of(call.shard()).recent(); }
+
+// Evicts the script of a slot and returns true, unless that script was recently used.
+Result<bool> FreeSlot(Call& call, std::string_view slot_key) {
+  ASSIGN_OR_RETURN(const Found held, call.Find(slot_key));
+  const std::optional<Digest> digest = held ? Digest::Parse(held->bytes) : std::nullopt;
+  if (!digest) return true;
+  ASSIGN_OR_RETURN(const std::optional<StoredBy> by, FindStoredBy(call, *digest));
+  if (by != StoredBy::kEval) return true;
+  if (RecentScriptsOf(call).Contains(*digest)) return false;
+  RETURN_IF_ERROR(call.Delete(ScriptKey(kKindRecord, *digest).view()));
+  RETURN_IF_ERROR(call.Delete(ScriptKey(kTextRecord, *digest).view()));
+  call.service.metrics.info.Add(InfoCounters::Name::kEvictedScripts);
+  return true;
+}
+
+// Gives the next slot of the ring that can be freed to `digest`.
+Status TakeSlot(Call& call, const Digest& digest) {
+  ASSIGN_OR_RETURN(const Found next, call.Find(kNextSlotKey));
+  std::int64_t slot = next ? protocol::ParseInteger(next->bytes).value_or(0) % kEvalScriptsMax : 0;
+  for (;;) {
+    const std::string slot_key = std::string(kSlotPrefix) + std::to_string(slot);
+    slot = (slot + 1) % kEvalScriptsMax;
+    ASSIGN_OR_RETURN(const bool is_free, FreeSlot(call, slot_key));
+    if (!is_free) continue;
+    RETURN_IF_ERROR(call.Put(slot_key, {digest.view()}));
+    return call.Put(kNextSlotKey, {std::to_string(slot)});
+  }
+}
+
+Result<bool> IsScriptStored(Call& call, const Digest& digest) {
+  ASSIGN_OR_RETURN(const std::optional<StoredBy> by, FindStoredBy(call, digest));
+  return by.has_value();
+}
+
+// Works like IsScriptStored, and also protects the script from the next evictions.
+Result<bool> UseScript(Call& call, const Digest& digest) {
+  ASSIGN_OR_RETURN(const std::optional<StoredBy> by, FindStoredBy(call, digest));
+  if (by == StoredBy::kEval) RecentScriptsOf(call).NoteUse(digest);
+  return by.has_value();
+}
+
+// Returns the text of a script, or nullopt if it is not stored. See Call for the text's lifetime.
+Result<std::optional<std::string_view>> ReadScript(Call& call, const Digest& digest) {
+  const ScriptKey key(kTextRecord, digest);
+  ASSIGN_OR_RETURN(const Found text, call.Find(key.view()));
+  return text ? std::optional(text->bytes) : std::nullopt;
+}
+
+// Stores a script. It writes nothing if the script is already stored for at least as long.
+Status StoreScript(Call& call, const Digest& digest, std::string_view text, StoredBy by) {
+  ASSIGN_OR_RETURN(const std::optional<StoredBy> before, FindStoredBy(call, digest));
+  if (before == StoredBy::kLoad) return OkStatus();
+  if (by == StoredBy::kEval) {
+    if (!before) RETURN_IF_ERROR(TakeSlot(call, digest));
+    RecentScriptsOf(call).NoteUse(digest);
+    if (before) return OkStatus();
+  }
+  // Write does not apply max-value-size, which is a limit for the values of clients.
+  if (!before)
+    RETURN_IF_ERROR(call.Write({Change::What::kPut, ScriptKey(kTextRecord, digest).view(), text}));
+  const char kind = static_cast<char>(by);
+  return call.Put(ScriptKey(kKindRecord, digest).view(), {{&kind, 1}});
+}
+
+Status DeleteAllScripts(Call& call) {
+  return call.Write({Change::What::kDeleteRange, kScriptsBegin, kScriptsEnd});
+}
+
+// ---- the commands ------------------------------------------------------------------------------
 
 Error NoScript() { return InvalidArgument("NOSCRIPT No matching script. Please use EVAL."); }
 

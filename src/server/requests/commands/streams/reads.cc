@@ -1,20 +1,96 @@
 // XREAD and XREADGROUP, which read several streams and can wait for new entries.
+#include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/try.h"
 #include "commands/option_parser.h"
-#include "commands/streams/idle_claims.h"
 #include "commands/streams/stream_commands.h"
 #include "commands/streams/stream_steps.h"
 #include "service/errors.h"
 #include "service/keyspace.h"
+#include "service/write/wait.h"
 
 namespace beachdb::service {
 namespace {
+
+// Implements the option CLAIM of XREADGROUP, which delivers idle pending entries before new ones.
+// One object serves all streams of one run of the command.
+class IdleClaims {
+ public:
+  IdleClaims(Call& call, std::uint64_t idle_ms_min);
+
+  // Returns whether Deliver may find an entry now. It also notes from when on that holds, so a
+  // command that blocks must have called it for the final state of each group.
+  Result<bool> Poll(const types::StreamGroup& group);
+  // Assigns up to `count` idle entries to the consumer, writes them to the reply, and returns their
+  // number.
+  Result<std::uint64_t> Deliver(const types::Stream& stream, types::StreamGroup& group,
+                                std::string_view consumer, std::uint64_t count,
+                                DeliveryBudget& budget);
+  // Makes the blocked command run again when an entry may have become idle.
+  void AddTo(WaitFor& wanted) const;
+
+ private:
+  Call& call_;
+  const std::uint64_t idle_ms_min_;
+  // A waiter can write without finding an entry, to tidy a queue. It then pauses until this time,
+  // which is its memo. Otherwise a disk that refuses the write would keep the sequencer busy.
+  std::uint64_t paused_until_ms_ = 0;
+  bool has_searched_ = false;
+  std::uint64_t next_idle_at_ms_ = kForever;
+};
+
+IdleClaims::IdleClaims(Call& call, std::uint64_t idle_ms_min)
+    : call_(call), idle_ms_min_(idle_ms_min) {
+  if (call.wait_memo().size() == sizeof paused_until_ms_)
+    paused_until_ms_ = types::ReadBigEndian(call.wait_memo());
+}
+
+Result<bool> IdleClaims::Poll(const types::StreamGroup& group) {
+  ASSIGN_OR_RETURN(const std::optional<std::uint64_t> earliest_ms, group.EarliestDeliveryMs());
+  if (!earliest_ms) return false;
+  const std::uint64_t idle_at_ms = *earliest_ms + idle_ms_min_;
+  next_idle_at_ms_ = std::min(next_idle_at_ms_, idle_at_ms);
+  return std::max(idle_at_ms, paused_until_ms_) <= NowMs(call_);
+}
+
+Result<std::uint64_t> IdleClaims::Deliver(const types::Stream& stream, types::StreamGroup& group,
+                                          std::string_view consumer, std::uint64_t count,
+                                          DeliveryBudget& budget) {
+  const std::uint64_t now_ms = NowMs(call_);
+  std::uint64_t claimed = 0;
+  if (idle_ms_min_ > now_ms) return claimed;
+  has_searched_ = true;
+  const auto claim = [&](const types::PendingEntry& pending) -> Result<bool> {
+    const auto write = [&](const types::StreamEntry& entry) -> Result<bool> {
+      WriteStreamEntry(call_.reply, entry, /*further_items=*/2);
+      WriteUnsigned(call_.reply, MsSince(call_, pending.delivered_at_ms));
+      WriteUnsigned(call_.reply, pending.deliveries);
+      return false;
+    };
+    RETURN_IF_ERROR(stream.Visit({pending.id, pending.id}, ScanOrder::kForward, write));
+    RETURN_IF_ERROR(
+        group.Assign({pending.id, std::string(consumer), now_ms, pending.deliveries + 1}));
+    budget.NoteEntry(consumer);
+    return ++claimed < count && !budget.is_spent();
+  };
+  RETURN_IF_ERROR(group.VisitIdle(now_ms - idle_ms_min_, claim));
+  return claimed;
+}
+
+void IdleClaims::AddTo(WaitFor& wanted) const {
+  constexpr std::uint64_t kPauseMs = 50;
+  const bool pauses = has_searched_ && !call_.wait_memo().empty();
+  const std::uint64_t until_ms = pauses ? NowMs(call_) + kPauseMs : paused_until_ms_;
+  wanted.memo = types::BigEndian(until_ms);
+  wanted.retry_at_ms = std::max(next_idle_at_ms_, until_ms);
+}
 
 struct StreamReadOptions {
   std::size_t first_key = 0;
