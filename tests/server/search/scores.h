@@ -1,4 +1,4 @@
-// Computes scores from the documents, as docs/internals/search-queries.md defines them.
+// Computes scores from the documents, as docs/internals/search.md defines them.
 #pragma once
 
 #include <cstdint>
