@@ -36,7 +36,6 @@ class LogView {
   // Works like Available, for a read that needs no barrier. It fails only if this server has no
   // valid copy of the data.
   virtual Status AvailableForStaleReads() const { return OkStatus(); }
-  bool allows_receipts() const { return true; }
   // Returns whether a load balancer should send clients to this server, as far as the log knows.
   virtual bool ready() const { return true; }
 };

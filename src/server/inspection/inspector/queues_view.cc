@@ -459,8 +459,6 @@ Reply QueueReport::Build() {
 
 JsonObject QueueReport::NodeJson() const {
   const service::NodeJobs& jobs = shard_.service.jobs;
-  const char* state = shard_.log.allows_receipts() ? "on" : "waiting";
-  if (options_->queues.patterns().empty()) state = "off";
   // CONFIG GET also shows these options only to admins.
   const std::string options = JsonObject()
                                   .Add("job_queues", options_->queues.text())
@@ -468,7 +466,7 @@ JsonObject QueueReport::NodeJson() const {
                                   .Add("trust_close", options_->trusts_close)
                                   .Text();
   return JsonObject()
-      .Add("state", state)
+      .Add("state", options_->queues.patterns().empty() ? "off" : "on")
       .Raw("options", call_.user().admin ? options : "null")
       .Add("leads", leads())
       .Raw("leader", JsonTextOrNull(LeaderAddress()))
