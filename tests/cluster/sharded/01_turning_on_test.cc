@@ -2,10 +2,12 @@
 #include <cstdint>
 #include <string>
 
+#include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
 #include "replication/group_node.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
+#include "tests/cluster/simulated/stored_clusters.h"
 
 namespace beachdb::cluster_test {
 namespace {
@@ -163,20 +165,27 @@ SHARDED_TEST(TurningOnTest, FiveVotersKeepFiveReplicas) {
 }
 
 SHARDED_TEST(TurningOnTest, DirectoriesOfVersion1AreUpgradedAndSharded) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kFirstVersion;
+  const StoredCluster& stored = ClustersOfOldVersions().front();
+  AddStoredMembers(*this, stored);
   Form(3);
-  WriteSample(*this, 0);
-  for (int i = 0; i < 3; ++i) {
-    EXPECT_THAT(TryToOperate("SHARD 0"), testing::AllOf(StartsWith("-"), HasSubstr("version")));
-    Stop(i);
-    node(i).version = cluster::kProtocolVersion;
-    Start(i);
-    AwaitVoters(3);
-  }
+  Shard();
+  AwaitSettled();
+  for (int i = 0; i < 3; ++i) ExpectStoredStrings(*this, stored, i);
+}
+
+// The settings keep the members, and thus the version, from changing until the root has retired.
+SHARDED_TEST(TurningOnTest, ARootOfVersion2ThatHasItsSettingsIsSealedBeforeItsVersionRises) {
+  node(AddNode()).settings.cluster = service::kClusterJoin;
+  const cluster::Membership members{
+      {{0, true, {PeerAddress(0), ""}}}, cluster::kShardsVersion, 0, cluster::ShardingSettings()};
+  cluster::NodeIdentity identity = *cluster::FoundCluster("/db", OfflineOptionsOf(0), members);
+  identity.sharded = true;
+  ASSERT_TRUE(cluster::WriteNodeIdentity(machine(0).file_system(), "/db", identity).ok());
+  Start(0);
+  AwaitRetirement(kRootShard);
   WaitUntil("the version has risen",
             [&] { return StatusOf(0).version == cluster::kProtocolVersion; });
-  Shard();
-  ExpectSampleEverywhere(*this);
+  EXPECT_EQ(Ask(0, "JSON.SET a $ 1"), "OK");
 }
 
 SHARDED_TEST(ShardedRestartTest, ANodeWithoutReplicasServesAllShards) {

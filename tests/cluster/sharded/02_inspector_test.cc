@@ -19,19 +19,6 @@ std::string InspectQueues(SimCluster& sim, int i, ShardNumber shard) {
   return InspectShard(sim, i, shard, "queues");
 }
 
-SHARDED_TEST(ShardInspectorTest, ReceiptsWaitUntilTheClusterIsUpgraded) {
-  settings.job_queues = "*jobs";
-  node(AddNode()).version = 2;
-  Form(1);
-  EXPECT_THAT(InspectQueues(*this, 0, kRootShard), HasSubstr(R"("state":"waiting")"));
-  Stop(0);
-  node(0).version = cluster::kProtocolVersion;
-  Start(0);
-  WaitUntil("the version has risen", [&] { return StatusOf(Leader()).version > 2; });
-  EXPECT_EQ(Ask(0, "RPUSH jobs a"), "1");
-  EXPECT_THAT(InspectQueues(*this, 0, kRootShard), HasSubstr(R"("state":"on")"));
-}
-
 SHARDED_TEST(ShardInspectorTest, OnlyTheLeaderKnowsTheWaitersAndOnlyTheOwnerListsAQueue) {
   settings.job_queues = "*jobs";
   FormFixed();

@@ -10,17 +10,13 @@ namespace beachdb::cluster_test {
 namespace {
 
 void ExpectReceiptsInAllShards(ShardedCluster& sim, int via) {
-  for (const ShardNumber shard : sim.Leaves()) {
-    sim.WaitUntil("the shard has version 3", [&] {
-      return sim.StatusOf(sim.LeaderOf(shard), shard).version >= cluster::kReceiptsVersion;
-    });
+  for (const ShardNumber shard : sim.Leaves())
     ExpectConfirmedPop(sim, sim.Connect(via), KeyIn(shard, "q"), sim.LeaderOf(shard));
-  }
 }
 
 SHARDED_TEST(ShardedJobQueuesTest, AnOlderNodeWithoutReplicasHoldsTheVersionOfAllShards) {
   settings.job_queues = "*q";
-  for (int i = 0; i <= kOutsider; ++i) node(AddNode()).version = cluster::kShardsVersion;
+  for (int i = 0; i <= kOutsider; ++i) node(AddNode()).version = cluster::kOldestVersion;
   FormFixed();
   const auto upgrade = [this](int i) {
     node(i).version = cluster::kProtocolVersion;
@@ -33,13 +29,17 @@ SHARDED_TEST(ShardedJobQueuesTest, AnOlderNodeWithoutReplicasHoldsTheVersionOfAl
   Stop(kOutsider);
   Pass(2000);
   for (const ShardNumber shard : Leaves())
-    EXPECT_EQ(StatusOf(LeaderOf(shard), shard).version, cluster::kShardsVersion);
-  EXPECT_THAT(Ask(0, "CONFIG SET job-queues rq"), HasSubstr("needs cluster version 3"));
+    EXPECT_EQ(StatusOf(LeaderOf(shard), shard).version, cluster::kOldestVersion);
 
   upgrade(kOutsider);
   Split(5);
   Move(6, 0, kOutsider);
   AwaitSettled();
+  for (const ShardNumber shard : Leaves()) {
+    WaitUntil("the shard has the new version", [&] {
+      return StatusOf(LeaderOf(shard), shard).version == cluster::kProtocolVersion;
+    });
+  }
   ExpectReceiptsInAllShards(*this, kOutsider);
 }
 

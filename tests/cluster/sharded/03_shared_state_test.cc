@@ -140,27 +140,6 @@ SHARDED_TEST(SharedStateTest, ShardsAgreeAfterARecoveryHasLostChangesOfTheFirst)
   EXPECT_THAT(Versions(*this, 4), ElementsAre("3"));
 }
 
-SHARDED_TEST(SharedStateTest, AnUpgradeEndsTheDifferencesOfVersion2) {
-  for (int i = 0; i <= kOutsider; ++i) node(AddNode()).version = cluster::kShardsVersion;
-  FormFixed();
-  for (const ShardNumber shard : Leaves()) Lead(*this, shard, shard == 4 ? 0 : 1);
-  EXPECT_EQ(Ask(kOutsider, Load("", 1)), "\"shop\"");
-  RespClient loader = Connect(kOutsider);
-  Block(kOutsider, 1);
-  loader.Send(Load("REPLACE", 2));
-  WaitUntil("the shards differ", [&] { return Versions(*this, 0).size() == 2; });
-  CutPower(kOutsider);
-  ResetLinks(kOutsider, 1);
-  Heal();
-  for (int i = 0; i <= kOutsider; ++i) {
-    EXPECT_THAT(Versions(*this, 0), ElementsAre("1", "2"));
-    node(i).version = cluster::kProtocolVersion;
-    Restart(i);
-    AwaitSettled();
-  }
-  AwaitVersion(*this, 0, "2");
-}
-
 SHARDED_TEST(SharedStateTest, LargeLibrariesTakeSeveralRoundsAndHaveALimit) {
   settings.max_request_size = 2u << 20;
   Form(1);

@@ -99,14 +99,13 @@ SHARDED_TEST(BalancingTest, ThreeNodesGrowToSixAndShrinkAgain) {
 
 // Gives each disk a random size and a random amount of free space, and waits until all nodes know
 // them. A node reports less than its free space, because it keeps a reserve.
-void ExpectReportsOfNewDisks(ShardedCluster& sim, Random& random, std::uint32_t version) {
+void ExpectReportsOfNewDisks(ShardedCluster& sim, Random& random) {
   constexpr std::uint64_t kUnit = std::uint64_t{1} << 30;
   for (int i = 0; i < sim.size(); ++i) {
     const std::uint64_t free_bytes = (2 + random.Uniform(1000)) * kUnit;
     const std::uint64_t disk_bytes = free_bytes + random.Uniform(1000) * kUnit;
     sim.machine(i).faults().LimitSpace(free_bytes);
     sim.machine(i).faults().SetTotalSpace(disk_bytes);
-    const std::uint64_t wanted = version >= cluster::kDiskSizeVersion ? disk_bytes : 0;
     const auto obstacle = [&]() -> std::string {
       for (int viewer = 0; viewer < sim.size(); ++viewer) {
         const auto status = sim.ShardingOf(viewer);
@@ -114,7 +113,7 @@ void ExpectReportsOfNewDisks(ShardedCluster& sim, Random& random, std::uint32_t 
                                             &cluster::ShardingStatus::Node::id);
         if (node == status->nodes.end()) return fmt::format("node {} does not know it", viewer);
         const cluster::ShardsReport& report = node->report;
-        if (report.disk_bytes != wanted || report.free_bytes >= free_bytes ||
+        if (report.disk_bytes != disk_bytes || report.free_bytes >= free_bytes ||
             report.free_bytes <= free_bytes - kUnit) {
           return fmt::format("node {} sees {} of {} bytes free", viewer, report.free_bytes,
                              report.disk_bytes);
@@ -122,25 +121,17 @@ void ExpectReportsOfNewDisks(ShardedCluster& sim, Random& random, std::uint32_t 
       }
       return "";
     };
-    sim.WaitFor(fmt::format("node {} reports {} of {} bytes free", i, free_bytes, wanted), obstacle,
-                10 * kSecond);
+    sim.WaitFor(fmt::format("node {} reports {} of {} bytes free", i, free_bytes, disk_bytes),
+                obstacle, 10 * kSecond);
   }
 }
 
 // The model in sharding/balancer_test.cc makes its own reports, and relies on this test.
 SHARDED_TEST(BalancingTest, EachNodeKnowsTheSizeAndTheFreeSpaceOfEveryDisk) {
   Random random(world.Seed());
-  for (int i = 0; i <= kOutsider; ++i) node(AddNode()).version = cluster::kShardsVersion;
   FormFixed();
-  ExpectReportsOfNewDisks(*this, random, cluster::kShardsVersion);
-  for (int i = 0; i < size(); ++i) {
-    node(i).version = cluster::kProtocolVersion;
-    Restart(i);
-    AwaitSettled();
-  }
   // The second round shows that a node measures its disk again while it runs.
-  for (int round = 0; round < 2; ++round)
-    ExpectReportsOfNewDisks(*this, random, cluster::kProtocolVersion);
+  for (int round = 0; round < 2; ++round) ExpectReportsOfNewDisks(*this, random);
 }
 
 SHARDED_TEST(BalancingTest, ALargeShardSplitsByItself) {

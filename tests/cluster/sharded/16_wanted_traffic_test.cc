@@ -118,15 +118,5 @@ SHARDED_TEST(WantedTrafficTest, ALaggingObserverGetsAsMuchLogAsAFollower) {
     ASSERT_THAT(client.Read(), StartsWith(R"(["message")")) << "message " << n;
 }
 
-SHARDED_TEST(WantedTrafficTest, ANodeGetsEverythingFromSourcesOfVersion2) {
-  for (int i = 0; i < kOutsider; ++i) node(AddNode()).version = cluster::kShardsVersion;
-  FormFixed();
-  RespClient client = Connect(kOutsider);
-  client.Ask("SUBSCRIBE a");
-  EXPECT_GT(BytesOfFlood(*this, "PUBLISH b {}"), kFloodBytes);
-  Ask(0, "PUBLISH a news");
-  EXPECT_EQ(client.Read(), R"(["message" "a" "news"])");
-}
-
 }  // namespace
 }  // namespace beachdb::cluster_test

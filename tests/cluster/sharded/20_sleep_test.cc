@@ -69,19 +69,6 @@ SHARDED_TEST(SleepTest, AStreamKeepsItsMessagesInASplitAndWakesForItsIdleEntries
   EXPECT_THAT(worker.Read(), testing::ContainsRegex(" 8[01][0-9][0-9] 1]"));
 }
 
-SHARDED_TEST(SleepTest, NoShardSleepsWhileANodeHasAnOlderRelease) {
-  for (int i = 0; i <= kOutsider; ++i) node(AddNode()).version = cluster::kShardsVersion;
-  FormFixed();
-  for (int i = 0; i <= kOutsider; ++i) {
-    Pass(3000);
-    EXPECT_EQ(hazards["shard-sleeps"], 0u);
-    node(i).version = cluster::kProtocolVersion;
-    Restart(i);
-    AwaitSettled();
-  }
-  AwaitSleep();
-}
-
 // ---- failures -----------------------------------------------------------------------------------
 
 void ExpectQuickFailovers(ShardedCluster& sim) {

@@ -261,17 +261,5 @@ SHARDED_TEST(UndoModelTest, ShardsSplitAndLoseTheirLeaders) {
   }).Run();
 }
 
-CLUSTER_TEST(UndoTest, AClusterWithAnOlderMemberIsRefused) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kReceiptsVersion - 1;
-  Form(3);
-  undo::LiveServer server(
-      [this](int /*database*/) { return HookedConnection::Make(ConnectToAll(*this)); },
-      world.clock());
-  const auto archived = undo::AskArchived(server);
-  ASSERT_FALSE(archived.ok());
-  EXPECT_THAT(archived.error().message(), HasSubstr("upgrade the server, or all nodes"));
-  EXPECT_THAT(Ask(0, "BEACH.STAGE k 1 0 string v"), HasSubstr("needs cluster version 3"));
-}
-
 }  // namespace
 }  // namespace beachdb::cluster_test::undo_test

@@ -132,7 +132,7 @@ CLUSTER_TEST(ClusterEvictionTest, ANodeThatJoinsForgetsTheFlagsOfItsStandaloneSt
 CLUSTER_TEST(ClusterEvictionTest, AnUpgradeStoresOnlyTheDatabasesThatAllVotersName) {
   for (const char* databases : {"1", "1", "2"}) {
     const int i = AddNode();
-    node(i).version = cluster::kReceiptsVersion;
+    node(i).version = cluster::kOldestVersion;
     SetFlags(*this, i, EvictAllOf(databases));
   }
   Form(3);
@@ -150,7 +150,7 @@ CLUSTER_TEST(ClusterEvictionTest, AnUpgradeStoresOnlyTheDatabasesThatAllVotersNa
 }
 
 CLUSTER_TEST(ClusterEvictionTest, APolicyThatIsSetDuringAnUpgradeKeepsTheDatabasesOfItsLeader) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kReceiptsVersion;
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kOldestVersion;
   node(0).settings.maxmemory_databases = "1";
   Form(3);
   ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru"), "OK");
@@ -215,7 +215,7 @@ CLUSTER_TEST(ClusterEvictionTest, EveryNodeReportsSparedDataAndIsUnhealthyOnceAD
 }
 
 CLUSTER_TEST(ClusterEvictionTest, ANodeOfVersion3GetsTheSizesWithoutTheSparedOnes) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::CacheReport::kVersion;
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kOldestVersion;
   Form(3);
   for (const int i : {0, 1}) {
     node(i).version = cluster::kProtocolVersion;
@@ -250,32 +250,6 @@ CLUSTER_TEST(ClusterEvictionTest, AllNodesAgreeOnAnIdleTime) {
   EXPECT_EQ(Ask(1, "CLIENT NO-TOUCH ON\nSETNX k 2"), "OK, 0");  // It runs on the leader.
   Pass(200);
   for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "OBJECT IDLETIME k"), "2");
-}
-
-CLUSTER_TEST(ClusterEvictionTest, AnOlderNodeGetsNoReportAndDelaysTheOptions) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kShardsVersion;
-  Form(3);
-  const auto upgrade = [this](int i) {
-    node(i).version = cluster::kProtocolVersion;
-    Restart(i);
-    AwaitVoters(3);
-  };
-  upgrade(1);
-  upgrade(2);
-  TransferTo(*this, 1);
-  EXPECT_THAT(Ask(2, "CONFIG SET maxmemory 1mb"), HasSubstr("needs cluster version 3"));
-  EXPECT_EQ(Ask(1, "SET k 1\nOBJECT IDLETIME k"), "OK, 0");
-  Pass(2500);
-  EXPECT_EQ(Ask(2, "OBJECT IDLETIME k"), "2");
-  // The forward must not have the extension yet, so its read counts.
-  EXPECT_EQ(Ask(2, "CLIENT NO-TOUCH ON\nSETNX k 2"), "OK, 0");
-  EXPECT_EQ(Ask(1, "OBJECT IDLETIME k\nDEL k"), "0, 1");
-  EXPECT_THAT(node(0).logged, testing::Not(HasSubstr("ignoring a m")));
-
-  upgrade(0);
-  WaitUntil("the version has risen",
-            [this] { return StatusOf(0).version == cluster::kProtocolVersion; });
-  CacheUser(*this, "allkeys-lru").Churn(/*writer=*/1, /*reader=*/0);
 }
 
 }  // namespace

@@ -49,13 +49,5 @@ CLUSTER_TEST(ClusterFieldTtlsTest, ANewLeaderReclaimsTheFieldsOnAllNodes) {
   ExpectEqualReplicas(*this, 3);
 }
 
-CLUSTER_TEST(ClusterFieldTtlsTest, AClusterOfVersionOneRefusesOnlyTheWritesThatSetATtl) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kFirstVersion;
-  Form(3);
-  EXPECT_EQ(Ask(0, "HSETEX h FIELDS 2 a 1 b 1\nHEXPIRE h 0 FIELDS 1 b"), "1, [2]");
-  EXPECT_THAT(Ask(0, "HEXPIRE h 9 FIELDS 1 a"), HasSubstr("needs cluster version 2"));
-  EXPECT_EQ(Ask(0, "HTTL h FIELDS 1 a\nOBJECT ENCODING h"), R"([-1], "listpack")");
-}
-
 }  // namespace
 }  // namespace beachdb::cluster_test

@@ -275,15 +275,5 @@ CLUSTER_TEST(FormingTest, AnUnlistedNodeWithKeysDoesNotFoundTheCluster) {
   EXPECT_THAT(node(3).error->message(), HasSubstr("holds a database with keys"));
 }
 
-CLUSTER_TEST(FormingTest, AnEmptyNodeJoinsAClusterOfTheFirstVersion) {
-  for (int i = 0; i < 2; ++i) node(AddNode()).version = cluster::kFirstVersion;
-  Form(2);
-  node(AddNode()).settings.cluster = service::kClusterAuto;
-  Start(2);
-  AwaitVoters(3);
-  WaitUntil("the older release can read the directory",
-            [&] { return machine(2).disk().Contents("/db/NODE").starts_with("beachdb-node 1 "); });
-}
-
 }  // namespace
 }  // namespace beachdb::cluster_test

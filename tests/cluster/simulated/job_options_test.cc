@@ -51,7 +51,7 @@ CLUSTER_TEST(JobOptionsTest, ALeaderWithoutTheFlagsKeepsTheirFeatures) {
 
 CLUSTER_TEST(JobOptionsTest, BeforeVersion4ANodeReadsTheOptionsOfStreamsWithoutItsLeader) {
   settings.stream_idmp_maxsize = 7;
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kReceiptsVersion;
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kOldestVersion;
   Form(3);
   for (const int i : {0, 1}) Crash(i);
   EXPECT_EQ(Ask(2, "CONFIG GET STREAM-IDMP-MAXSIZE"), R"(["stream-idmp-maxsize" "7"])");
@@ -59,7 +59,7 @@ CLUSTER_TEST(JobOptionsTest, BeforeVersion4ANodeReadsTheOptionsOfStreamsWithoutI
 }
 
 CLUSTER_TEST(JobOptionsTest, BeforeVersion4ANodeSetsItsOwnOptionsOfStreams) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kReceiptsVersion;
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kOldestVersion;
   Form(3);
   const int leader = Leader(), follower = Follower();
   EXPECT_EQ(Ask(follower, "CONFIG SET stream-idmp-maxsize 9 slow-request 1s"), "OK");

@@ -59,24 +59,5 @@ CLUSTER_TEST(ClusterReliableQueuesTest, ABlockedClaimKeepsItsTimeAcrossAFailover
   EXPECT_THAT(worker.Read(), testing::ContainsRegex("1-0.* 30[0-9][0-9] 1]"));
 }
 
-CLUSTER_TEST(ClusterReliableQueuesTest, TheNewLayoutWaitsForVersion3) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kShardsVersion;
-  Form(3);
-  Ask(0, "XADD s 1 f v\nXGROUP CREATE s g 0\nXREADGROUP GROUP g c STREAMS s >");
-  const auto commands = {"XADD s IDMPAUTO p * f v", "XCFGSET s IDMP-MAXSIZE 5",
-                         "XNACK s g FAIL IDS 1 1", "XREADGROUP GROUP g c CLAIM 0 STREAMS s >"};
-  for (int i = 0; i < 3; ++i) {
-    for (const char* command : commands)
-      EXPECT_THAT(Ask(0, command), HasSubstr("need cluster version 3"));
-    node(i).version = cluster::kProtocolVersion;
-    Restart(i);
-    AwaitVoters(3);
-  }
-  WaitUntil("the version has risen",
-            [this] { return StatusOf(0).version == cluster::kProtocolVersion; });
-  EXPECT_EQ(Ask(0, "XLEN s"), "1");
-  for (const char* command : commands) EXPECT_THAT(Ask(0, command), testing::Not(HasSubstr("ERR")));
-}
-
 }  // namespace
 }  // namespace beachdb::cluster_test

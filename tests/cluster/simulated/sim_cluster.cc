@@ -212,7 +212,6 @@ void SimCluster::OnLog(int i, std::string_view line) {
   Note(fmt::format("  [{}] {}", i, line));
   if (node(i).on_log) node(i).on_log(line);
 
-  EXPECT_THAT(std::string(line), testing::Not(HasSubstr("that its link's version lacks")));
   constexpr std::string_view kElected = "this node is the leader in term ";
   const std::size_t at = line.find(kElected);
   if (at == std::string_view::npos) return;

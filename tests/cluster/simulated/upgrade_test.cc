@@ -4,18 +4,17 @@
 #include <string>
 
 #include "raft_store/member_directory.h"
-#include "tests/cluster/simulated/job_steps.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 
 namespace beachdb::cluster_test {
 namespace {
 
-using cluster::kFirstVersion;
+using cluster::kOldestVersion;
 using cluster::kProtocolVersion;
 
 void FormOld(SimCluster& sim) {
-  for (int i = 0; i < 3; ++i) sim.node(sim.AddNode()).version = kFirstVersion;
+  for (int i = 0; i < 3; ++i) sim.node(sim.AddNode()).version = kOldestVersion;
   sim.Form(3);
 }
 
@@ -40,8 +39,8 @@ CLUSTER_TEST(UpgradeTest, TheVersionRisesOnlyWhenEveryMemberRunsTheNewRelease) {
   AwaitVoters(3);
   Pass(1000);
   for (int i = 0; i < 3; ++i) {
-    EXPECT_EQ(StatusOf(i).version, kFirstVersion);
-    EXPECT_EQ(DirectoryVersion(*this, i), kFirstVersion);
+    EXPECT_EQ(StatusOf(i).version, kOldestVersion);
+    EXPECT_EQ(DirectoryVersion(*this, i), kOldestVersion);
   }
   Upgrade(*this, 2);
   for (int i = 0; i < 3; ++i) {
@@ -61,31 +60,20 @@ CLUSTER_TEST(UpgradeTest, AMixedClusterServesUnderEitherKindOfLeader) {
   for (const int leader : {0, 1}) {
     TransferTo(*this, leader);
     RespClient client = Connect(2);
-    EXPECT_EQ(client.Ask("SET a 1 EX 100\nWATCH a\nMULTI\nINCR a\nEXEC"),
-              "OK, OK, OK, QUEUED, [2]");
-    // The leader cannot say where a watch began, so it does not survive, but it is no conflict.
-    EXPECT_EQ(client.Ask("WATCH a"), "OK");
+    EXPECT_EQ(client.Ask("SET a 1 EX 100\nWATCH a"), "OK, OK");
     TransferTo(*this, 1 - leader);
-    EXPECT_THAT(client.Ask("WATCH a\nMULTI\nINCR a\nEXEC"),
-                StartsWith("OK, OK, QUEUED, -TRYAGAIN"));
+    EXPECT_EQ(client.Ask("MULTI\nINCR a\nEXEC"), "OK, QUEUED, [2]");
     for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "GET a"), "\"2\"");
   }
 }
 
-CLUSTER_TEST(UpgradeTest, LibrariesNeedTheNewVersionAndThenSurviveAFailover) {
+CLUSTER_TEST(UpgradeTest, LibrariesSurviveAnUpgradeAndAFailover) {
   const std::string load =
       R"(FUNCTION LOAD "#!lua name=a\nredis.register_function('f', function() )"
       R"lua(return redis.call('INCR', 'n') end)")lua";
   FormOld(*this);
-  Upgrade(*this, 1);
-  Upgrade(*this, 2);
-  TransferTo(*this, 1);
-  EXPECT_THAT(Ask(2, load), HasSubstr("needs cluster version 2"));
-  EXPECT_EQ(Ask(2, "FUNCTION FLUSH\nFUNCTION LIST"), "OK, []");
-  Upgrade(*this, 0);
-  WaitUntil("the version has risen",
-            [&] { return StatusOf(Leader()).version == kProtocolVersion; });
   EXPECT_EQ(Ask(Follower(), load + "\nFCALL f 0"), "\"a\", 1");
+  for (int i = 0; i < 3; ++i) Upgrade(*this, i);
   const int first = Leader(), second = Follower();
   Crash(first);
   WaitUntil("a new leader serves", [&] { return Ask(second, "SET other 1") == "OK"; });
@@ -98,14 +86,14 @@ CLUSTER_TEST(UpgradeTest, LibrariesNeedTheNewVersionAndThenSurviveAFailover) {
 CLUSTER_TEST(UpgradeTest, AnOlderNodeCannotJoinAndANewOneMarksItsDirectory) {
   Form(3);
   const int late = AddNode();
-  node(late).version = kFirstVersion;
+  node(late).version = kOldestVersion;
   Start(late);
   WaitUntil("the node is told to upgrade", [&] {
     return Ask(late, "BEACH.CLUSTER STATUS").find("upgrade it") != std::string::npos;
   });
   EXPECT_THAT(Ask(0, "BEACH.CLUSTER ADD " + PeerAddress(late)), HasSubstr("runs an older release"));
   EXPECT_EQ(StatusOf(Leader()).members.size(), 3u);
-  EXPECT_EQ(DirectoryVersion(*this, late), kFirstVersion);
+  EXPECT_EQ(DirectoryVersion(*this, late), cluster::kFirstVersion);
   Stop(late);
   node(late).version = kProtocolVersion;
   Start(late);
@@ -113,26 +101,17 @@ CLUSTER_TEST(UpgradeTest, AnOlderNodeCannotJoinAndANewOneMarksItsDirectory) {
   EXPECT_EQ(DirectoryVersion(*this, late), kProtocolVersion);
 }
 
-CLUSTER_TEST(UpgradeTest, JobQueuesWaitForVersion3AndTheStatusSaysSo) {
-  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kShardsVersion;
+CLUSTER_TEST(UpgradeTest, AMemberBelowVersion3GetsNoLink) {
   Form(3);
-  for (int i = 0; i < 3; ++i) node(i).settings.job_queues = "key:q";
-  Upgrade(*this, 1);
-  Upgrade(*this, 2);
-  TransferTo(*this, 1);
-  EXPECT_EQ(Ask(0, "RPUSH q job\nLPOP q"), "1, \"job\"");
-  EXPECT_EQ(ServiceOf(1).jobs.written, 0u);
-  EXPECT_THAT(Ask(2, "CONFIG SET job-queues-hold 1m"), HasSubstr("needs cluster version 3"));
-  const auto waits = HasSubstr("job-queues waits for cluster version 3");
-  Pass(1000);
-  EXPECT_THAT(Ask(2, "BEACH.CLUSTER STATUS JSON"),
-              testing::AllOf(waits, HasSubstr(R"("healthy":true)")));
-  EXPECT_THAT(node(2).logged, waits);
-
-  Upgrade(*this, 0);
-  WaitUntil("the version has risen", [&] { return StatusOf(2).version == kProtocolVersion; });
-  ExpectConfirmedPop(*this, Connect(Follower()), "q", Leader());
-  EXPECT_THAT(Ask(2, "BEACH.CLUSTER STATUS"), testing::Not(waits));
+  const int old = Follower();
+  Stop(old);
+  node(old).version = kOldestVersion - 1;
+  Start(old);
+  WaitUntil("the status names the cause", [&] {
+    return Ask(Leader(), "BEACH.CLUSTER STATUS").find("upgrade the older node") !=
+           std::string::npos;
+  });
+  EXPECT_EQ(StatusOf(old).leader, 0u);
 }
 
 }  // namespace

@@ -163,10 +163,6 @@ SIM_TEST(ChunkedStringsTest, OnlyAChangeToAPartOfALargeStringMakesChunks) {
   EXPECT_EQ(Ask("GETEX grown EX 100\nOBJECT ENCODING grown"), '"' + limit + "x\", \"raw\"");
   EXPECT_NEAR(std::stoi(Ask("MEMORY USAGE grown")), std::stoi(Ask("MEMORY USAGE set")), 32);
   EXPECT_TRUE(IsInChunks(*this, "grown"));
-
-  log.extensions_allowed = false;
-  EXPECT_EQ(Ask("APPEND set x\nSETBIT new 99999 1"), "4098, 0");
-  EXPECT_FALSE(IsInChunks(*this, "set") || IsInChunks(*this, "new"));
 }
 
 SIM_TEST(ChunkedStringsTest, AStringOfTheLargestSizeMovesToChunks) {

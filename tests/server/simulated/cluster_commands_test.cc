@@ -32,14 +32,7 @@ TEST(ClusterDiagnosisTest, EachProblemIsExplainedWithItsRemedy) {
          s.members[3].member.id = 4;
          s.members[2].live = false;
        },
-       "0004 now uses its address.*wiped. To remove.*`beach cluster replace 0000000000000003`"},
-      {[](S s) {
-         s.version = cluster::kFirstVersion + 1;
-         s.members.push_back(s.members[2]);
-         s.members[3].member.id = 4;
-         s.members[2].live = false;
-       },
-       "0004 now uses its address.*removes the old one by itself"},
+       "0004 now uses its address.*by itself.*`beach cluster replace 0000000000000003`"},
       {[](S s) { s.members.push_back(LiveVoter(4)); }, "^The cluster has an even number", true},
       {[](S s) { s.members.pop_back(); }, "^The cluster has only two voters", true},
       {[](S s) {
@@ -47,7 +40,6 @@ TEST(ClusterDiagnosisTest, EachProblemIsExplainedWithItsRemedy) {
          s.members[2].report->applied_index = 40;
        },
        "0003 .* is a learner and is 60 entries behind"},
-      {[](S s) { s.members[1].report->applied_index = 50'100; }, "0001 .* is 50000 entries behind"},
       {[](S s) { s.members[2].report->snapshot_bytes = 3u << 20; }, "snapshot and has 0 B of 3"},
       {[](S s) { s.members[0].report->low_on_space = true; }, "0001 .* is low on disk space"},
       {[](S s) { s.members[2].report->diverged = true; }, "0003 .*`beach cluster rejoin DIR`"},

@@ -103,21 +103,5 @@ SIM_TEST(CursorsTest, AScanOfMembersRestartsOnlyForAForeignCursorOrAReplacedKey)
   EXPECT_LT(ScanFrom(*this, "s", "0", [&](int) { FillForScans(*this); }).pages, 20);
 }
 
-SIM_TEST(CursorsTest, AClusterWithOlderNodesHandsOutPositionsAndAcceptsBothForms) {
-  FillForScans(*this);
-  RespClient client = Connect();
-  client.Ask("SELECT 1");
-  const auto middle = [&] { return std::stoull(client.Ask("SSCAN s 0 COUNT 100").substr(2)); };
-  const auto rest = [&](std::uint64_t cursor) {
-    return client.Ask(fmt::format("SSCAN s {} COUNT 100", cursor));
-  };
-  const std::uint64_t checked = middle();
-  log.has_version_3 = false;
-  const std::uint64_t position = middle();
-  EXPECT_EQ(position, checked % (1u << 28) << 24);
-  EXPECT_THAT(rest(position), StartsWith(R"(["0" )"));
-  EXPECT_EQ(rest(checked), rest(position));
-}
-
 }  // namespace
 }  // namespace beachdb::server_test

@@ -54,16 +54,6 @@ SIM_TEST(JsonTest, ADocumentInPiecesIsCopiedRenamedAndMeasured) {
   EXPECT_NEAR(std::stod(client.Ask("MEMORY USAGE moved")), static_cast<double>(text.size()), 1000);
 }
 
-SIM_TEST(JsonTest, DocumentsNeedClusterVersion3) {
-  log.has_version_3 = false;
-  const std::uint64_t written = db().GetStats().user_bytes_written;
-  for (const char* line : {"JSON.SET d $ 1", "JSON.MERGE d $ 1", "JSON.MSET d $ 1"})
-    EXPECT_THAT(Ask(line), HasSubstr("need cluster version 3")) << line;
-  EXPECT_THAT(Connect().AskWords({"JSON.SET", "d", "$", LargeDocument(100)}),
-              HasSubstr("need cluster version 3"));
-  EXPECT_EQ(db().GetStats().user_bytes_written, written);
-}
-
 SIM_TEST(JsonTest, NoEditExceedsTheDepth) {
   const auto nested = [](std::size_t depth) {
     return std::string(depth, '[') + std::string(depth, ']');

@@ -76,13 +76,6 @@ SIM_TEST(LargeRemovalTest, EveryFormFitsIntoSmallLimitsAndCanBeUndone) {
   EXPECT_EQ(ExpectSoundCollections(db()).elements, 4404u);
 }
 
-SIM_TEST(LargeRemovalTest, AClusterWithAnOldMemberRemovesAtOnce) {
-  FillScores(*this, 4400);
-  log.extensions_allowed = false;
-  EXPECT_EQ(Ask("ZREMRANGEBYRANK z 0 -3"), "4398");
-  EXPECT_EQ(CountBodyRecords(*this), 4);
-}
-
 // Runs a write as long work, and returns its reply. Expects that it has done almost nothing.
 std::string RunWithoutEffort(service::Service& service,
                              const std::vector<std::string_view>& words) {
@@ -104,7 +97,6 @@ SIM_TEST(LargeCommandTest, AHopelessCommandIsRefusedBeforeItReadsOrWrites) {
   FillScores(*this, 1000);
   Ask("SADD s" + Numbers(1000) + "\nRPUSH l" + Numbers(1000));
   settings.max_request_size = 16u << 10;
-  log.extensions_allowed = false;
   const std::vector<std::string_view> too_many_writes[] = {
       {"COPY", "z", "a"},
       {"COPY", "l", "a"},
@@ -114,8 +106,6 @@ SIM_TEST(LargeCommandTest, AHopelessCommandIsRefusedBeforeItReadsOrWrites) {
       {"ZUNIONSTORE", "a", "2", "s", "z"},
       {"ZDIFFSTORE", "a", "1", "z"},
       {"ZRANGESTORE", "a", "z", "0", "-1"},
-      {"ZREMRANGEBYRANK", "z", "0", "-2"},
-      {"ZPOPMIN", "z", "999"},
       {"SPOP", "s", "999"},
   };
   for (const auto& words : too_many_writes)

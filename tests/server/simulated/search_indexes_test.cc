@@ -181,8 +181,6 @@ SIM_TEST(SearchIndexesTest, AnUndoneDefinitionLeavesNoTrace) {
   EXPECT_THAT(Ask(fmt::format("MULTI\n{}\nSETRANGE s 9999 x\nEXEC\nHSET d:1 tag a", kCreate)),
               HasSubstr("was undone, 1"));
   EXPECT_EQ(CountRecords(db(), types::kLastIndexKey), 0);
-  log.has_version_3 = false;
-  EXPECT_THAT(Ask(kCreate), HasSubstr("search indexes need cluster version 3"));
 }
 
 SIM_TEST(SearchIndexesTest, AnUnsuitableDocumentIsStoredAndReported) {

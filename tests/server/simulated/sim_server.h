@@ -45,11 +45,6 @@ class ScriptedLog : public StandaloneLog {
     if (std::exchange(holds_next_turn_, false)) turns_pass_ = false;
   }
   bool HasPassed(std::uint64_t /*barrier*/) const override { return barriers_pass_; }
-  bool allows_extensions() const override { return extensions_allowed; }
-  bool allows_receipts() const override { return has_version_3; }
-
-  bool extensions_allowed = true;
-  bool has_version_3 = true;
 
  private:
   SimWorld& world_;

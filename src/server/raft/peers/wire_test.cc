@@ -6,7 +6,7 @@
 namespace beachdb::cluster::peers {
 namespace {
 
-const Hello kExampleHello = {.version_max = 1, .sender = {{0xc1}, 0x0a, 0x77, "a:7379"}};
+const Hello kExampleHello = {.version_max = 3, .sender = {{0xc1}, 0x0a, 0x77, "a:7379"}};
 
 TEST(PeerWireTest, TheDocumentedExamplesMatchTheCode) {
   const DocPage page("docs/internals/formats/peer-protocol.md");
@@ -50,6 +50,14 @@ TEST(PeerWireTest, ASearchIsMarkedAfterAnyOffer) {
     EXPECT_TRUE(DecodeHello(plain + '\2')->sender.is_searching);
     EXPECT_FALSE(DecodeHello(plain)->sender.is_searching);
   }
+}
+
+TEST(PeerWireTest, AHelloOfRelease050IsAcceptedButNoOlderOne) {
+  Hello hello{.version_min = 1, .version_max = 3, .sender = kExampleHello.sender};
+  EXPECT_TRUE(DecodeHello(EncodeHello(hello)).ok());
+  hello.version_max = 2;
+  EXPECT_TRUE(
+      DecodeHello(EncodeHello(hello)).error().message().ends_with("upgrade the older node"));
 }
 
 TEST(PeerWireTest, AHelloMayGrowButNotShrink) {

@@ -131,10 +131,6 @@ TEST_F(SharedLinksTest, TheRootGetsEveryMessageThatIsNoValidFrame) {
   const std::string frame = EncodeMessage(ShardFrame());
   for (const std::string& other : {std::string(), frame + "x", EncodeMessage(NotMember())})
     EXPECT_FALSE(links.TakeMessage(0, peer, other));
-  peer.version = kFirstVersion;
-  links.OnLinkUp(peer, {sender});
-  EXPECT_FALSE(links.TakeMessage(0, peer, frame));
-  EXPECT_FALSE(SendTo(2));
 }
 
 TEST_F(SharedLinksTest, AReplicaGetsOnlyTheFramesOfItsGeneration) {

@@ -19,7 +19,7 @@ namespace beachdb::types {
 namespace {
 
 // Holds one stream, and measures the tombstones at the start of forward scans in an engine that
-// never compacts. It allows no extensions; stream_removal_test.cc covers those.
+// never compacts.
 class StreamRecords final : public MemoryRecords {
  public:
   StreamRecords() : MemoryRecords(1) {}
@@ -54,7 +54,6 @@ class StreamRecords final : public MemoryRecords {
       tombstones_.insert(at->first);
     return MemoryRecords::DeleteRange(from, to);
   }
-  bool may_extend() const override { return false; }
 
   std::uint64_t writes = 0;
   std::ptrdiff_t tombstones_passed_max = 0;
@@ -290,22 +289,6 @@ TEST(StreamTest, AQueueDoesNotScanTheTombstonesOfItsPast) {
   StreamGroup group = FindOrCreateGroup(stream, "g");
   ASSERT_TRUE(group.FindOrAddConsumer("c", 2).ok() && group.Save().ok());
   EXPECT_EQ(records.writes, writes) << "saving an unchanged group must write nothing";
-}
-
-TEST(StreamTest, LargeRemovalsWorkWithoutExtensions) {
-  StreamRecords records;
-  const StreamLimits limits{.indexed_entries_min = 4, .pending_removals_max = 2};
-  Stream stream = Stream::Open(records.OpenCollection(), limits).value();
-  StreamGroup group = FindOrCreateGroup(stream, "g");
-  for (std::uint64_t i = 1; i <= 20; ++i) {
-    AppendEntry(stream, {i, 0});
-    AssignEntry(group, {{i, 0}, i % 2 == 0 ? "a" : "b"});
-  }
-  for (const char* consumer : {"a", "b"}) {
-    ASSERT_TRUE(group.RemoveConsumer(*group.FindConsumer(consumer).value()).ok());
-    ASSERT_TRUE(group.Save().ok() && CheckStream(records.OpenCollection()).ok());
-    EXPECT_EQ(records.OpenCollection().metadata.extensions, 0);
-  }
 }
 
 TEST(StreamTest, CheckFindsEachMissingMalformedOrStrayRecord) {
