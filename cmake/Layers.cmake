@@ -23,26 +23,29 @@ function(beachdb_layer_files layer out_sources out_tests)
   set(${out_tests} ${tests} PARENT_SCOPE)
 endfunction()
 
-# These are the only compiler options that differ between the groups of src/LAYERS.
-set(options_of_storage "")
-set(options_of_server "")
-set(options_of_tools "")
-if(BEACHDB_UNITY AND CMAKE_BUILD_TYPE STREQUAL "Release")
-  # GCC limits the growth of a large unit, and would then not inline even tiny functions.
-  set(options_of_storage $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=200>)
-elseif(BEACHDB_SANITIZE AND NOT BEACHDB_LIBFUZZER)
-  # Optimising these groups with a sanitizer takes longer than it saves in the tests.
-  set(options_of_server -O0)
-  set(options_of_tools -O0)
-endif()
+# These layers spend their time in other layers, in libraries or in waiting, so a release compiles
+# them with -O1. That takes half as long as -O3.
+set(cold_layers objects reports archive predecessor history undo http file_views inspector tools)
 
-# Defines the static library `target` from the sources in the further arguments, with the options of
-# a group of src/LAYERS.
-function(beachdb_layer_library target group)
+# Defines the static library `target` from the sources in the further arguments. The only compiler
+# options that differ between the layers are set here.
+function(beachdb_layer_library target layer)
+  set(options "")
+  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND layer IN_LIST cold_layers)
+    set(options -O1)
+  elseif(CMAKE_BUILD_TYPE STREQUAL "Release" AND BEACHDB_UNITY AND
+         BEACHDB_FOLDER_${layer} MATCHES "^storage/")
+    # GCC limits the growth of a large unit, and would then not inline even tiny functions.
+    set(options $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=200>)
+  elseif(BEACHDB_SANITIZE AND NOT BEACHDB_LIBFUZZER AND
+         BEACHDB_FOLDER_${layer} MATCHES "^(server/|tools$)")
+    # Optimising these layers with a sanitizer takes longer than it saves in the tests.
+    set(options -O0)
+  endif()
   add_library(${target} STATIC ${ARGN})
   beachdb_compile_by_folder(${target})
-  target_compile_options(${target} PRIVATE ${options_of_${group}})
-  string(MAKE_C_IDENTIFIER "layers${options_of_${group}}" kind)
+  target_compile_options(${target} PRIVATE ${options})
+  string(MAKE_C_IDENTIFIER "layers${options}" kind)
   beachdb_precompile_headers(${target} ${kind})
 endfunction()
 
@@ -95,8 +98,7 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
     target_link_libraries(beachdb_crash_harness PUBLIC beachdb_tools)
   endif()
   if(sources)
-    string(REGEX MATCH "^[a-z_]+" group "${BEACHDB_FOLDER_${layer}}")
-    beachdb_layer_library(beachdb_${layer} ${group} ${sources})
+    beachdb_layer_library(beachdb_${layer} ${layer} ${sources})
     set(visibility PUBLIC)
   else()
     add_library(beachdb_${layer} INTERFACE)
