@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <string>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -11,17 +12,16 @@ namespace beachdb::tools {
 
 Outcome PrintFailpoints(const Common& common, Console& console) {
   if (common.json) {
-    std::string list;
+    std::vector<std::string> list;
     for (const FailpointInfo& point : kFailpoints) {
-      list += list.empty() ? "" : ",";
-      list += JsonObject()
-                  .Bytes("name", point.name)
-                  .Bytes("kind", FailpointKindName(point.kind))
-                  .Bytes("file", "src/" + std::string(point.file))
-                  .Bytes("meaning", point.meaning)
-                  .Text();
+      list.push_back(JsonObject()
+                         .Bytes("name", point.name)
+                         .Bytes("kind", FailpointKindName(point.kind))
+                         .Bytes("file", "src/" + std::string(point.file))
+                         .Bytes("meaning", point.meaning)
+                         .Text());
     }
-    console.WriteLine("[" + list + "]");
+    console.WriteLine(JsonArray(list));
     return kExitDone;
   }
   std::size_t width = 0;

@@ -16,24 +16,22 @@ namespace beachdb::tools {
 namespace {
 
 std::string JsonStrings(const std::vector<std::string>& texts) {
-  std::string json = "[";
-  for (const std::string& text : texts) {
-    if (json.size() > 1) json += ",";
-    json += JsonQuote(Readable(text));
-  }
-  return json + "]";
+  std::vector<std::string> quoted;
+  quoted.reserve(texts.size());
+  for (const std::string& text : texts) quoted.push_back(JsonQuote(Readable(text)));
+  return JsonArray(quoted);
 }
 
 std::string ReportAsJson(const SalvageReport& report) {
-  std::string losses = "[";
+  std::vector<std::string> losses;
+  losses.reserve(report.losses.size());
   for (const Loss& loss : report.losses) {
-    if (losses.size() > 1) losses += ",";
     JsonObject json;
     json.Bytes("file", loss.file).Add("begin", loss.begin).Add("end", loss.end);
     if (loss.from) json.Bytes("from", *loss.from);
     if (loss.to) json.Bytes("to", *loss.to);
     if (loss.entries) json.Add("entries", *loss.entries);
-    losses += json.Raw("reason", JsonQuote(Readable(loss.reason))).Text();
+    losses.push_back(json.Raw("reason", JsonQuote(Readable(loss.reason))).Text());
   }
   return JsonObject()
       .Add("complete", report.complete())
@@ -43,7 +41,7 @@ std::string ReportAsJson(const SalvageReport& report) {
       .Add("tables", report.tables)
       .Add("blocks", report.blocks)
       .Add("logs", report.logs)
-      .Raw("losses", losses + "]")
+      .Raw("losses", JsonArray(losses))
       .Raw("may_reappear", JsonStrings(report.may_reappear))
       .Raw("notes", JsonStrings(report.notes))
       .Text();

@@ -1,5 +1,6 @@
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -20,18 +21,17 @@ namespace beachdb::tools {
 namespace {
 
 std::string ReportAsJson(const VerifyReport& report) {
-  std::string problems = "[";
-  for (const std::string& problem : report.problems) {
-    if (problems.size() > 1) problems += ",";
-    problems += JsonQuote(Readable(problem));
-  }
+  std::vector<std::string> problems;
+  problems.reserve(report.problems.size());
+  for (const std::string& problem : report.problems)
+    problems.push_back(JsonQuote(Readable(problem)));
   return JsonObject()
       .Add("ok", report.problems.empty())
       .Add("files", report.files)
       .Add("bytes", report.bytes)
       .Add("blocks", report.blocks)
       .Add("entries", report.entries)
-      .Raw("problems", problems + "]")
+      .Raw("problems", JsonArray(problems))
       .Text();
 }
 

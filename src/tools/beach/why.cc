@@ -83,11 +83,9 @@ void PrintText(std::uint64_t number, const Listing& listing,
 
 std::string StoryAsJson(std::uint64_t number, const Listing& listing,
                         const std::optional<TableProperties>& properties, const TableLife& life) {
-  std::string events = "[";
-  for (const LoggedEvent& logged : life.events) {
-    if (events.size() > 1) events += ",";
-    events += logged.line;
-  }
+  std::vector<std::string> events;
+  events.reserve(life.events.size());
+  for (const LoggedEvent& logged : life.events) events.push_back(logged.line);
   JsonObject json;
   json.Bytes("file", TableName(number)).Add("alive", listing.level || listing.values != nullptr);
   if (listing.level) {
@@ -103,21 +101,16 @@ std::string StoryAsJson(std::uint64_t number, const Listing& listing,
   }
   if (properties) {
     const TableProperties& p = *properties;
-    std::string inputs = "[";
-    for (const std::uint64_t input : p.job.inputs) {
-      if (inputs.size() > 1) inputs += ",";
-      inputs += std::to_string(input);
-    }
     json.Bytes("origin", TableOriginName(p.job.origin))
         .Add("value_table", p.job.is_value_table)
         .Add("job", p.job.id)
-        .Raw("inputs", inputs + "]")
+        .Add("inputs", p.job.inputs)
         .Add("entries", p.entries)
         .Add("tombstones", p.tombstones)
         .Bytes("smallest_key", p.smallest_key)
         .Bytes("largest_key", p.largest_key);
   }
-  return json.Raw("events", events + "]").Text();
+  return json.Raw("events", JsonArray(events)).Text();
 }
 
 }  // namespace

@@ -257,15 +257,12 @@ std::string TreePicture(const Stats& stats, const PictureOptions& options,
 }
 
 std::string TreeJson(const Stats& stats, const TreeValues& values) {
-  std::string levels = "[";
+  std::vector<std::string> levels;
+  levels.reserve(stats.levels.size());
   for (const LevelStats& level : stats.levels) {
-    std::string files = "[";
-    for (const TableStats* file : FilesOf(stats, level.level)) {
-      if (files.size() > 1) files += ",";
-      files += FileJson(*file);
-    }
-    if (levels.size() > 1) levels += ",";
-    levels +=
+    std::vector<std::string> files;
+    for (const TableStats* file : FilesOf(stats, level.level)) files.push_back(FileJson(*file));
+    levels.push_back(
         JsonObject()
             .Add("level", static_cast<std::uint64_t>(level.level))
             .Add("bytes", level.bytes)
@@ -274,15 +271,15 @@ std::string TreeJson(const Stats& stats, const TreeValues& values) {
             .Add("entries", level.entries)
             .Add("tombstones", level.tombstones)
             .Add("range_tombstones", level.range_tombstones)
-            .Raw("files", files + "]")
-            .Text();
+            .Raw("files", JsonArray(files))
+            .Text());
   }
   std::vector<std::string> value_tables;
   value_tables.reserve(values.stats.tables.size());
   for (const ValueTableStats& table : values.stats.tables)
     value_tables.push_back(ValueTableJson(table));
   return JsonObject()
-      .Raw("levels", levels + "]")
+      .Raw("levels", JsonArray(levels))
       .Raw("value_tables", JsonArray(value_tables))
       .Text();
 }
