@@ -29,7 +29,7 @@ constexpr std::string_view kQuotedKey = "the key is in quotes, which TSV stores 
 constexpr std::string_view kWindowsPath =
     "a field looks like a path of Windows, but its backslash starts an escape";
 constexpr std::string_view kBinaryRecord =
-    "a record is not UTF-8 text, so it is binary data, or the file needs --encoding";
+    "a record is not UTF-8 or has a zero byte, so it is binary or needs --encoding";
 constexpr std::string_view kShortRow =
     "the row is shorter than the first line; its last columns were taken as empty";
 
@@ -463,7 +463,12 @@ Result<std::string> LoadInput::CellText(std::string_view cell) {
             ? "a leading apostrophe was removed, because `beach export` adds one before = + - and @"
             : "a leading apostrophe was kept; it is removed only below the header key,value");
   }
-  if (!IsUtf8Text(cell)) return NotUtf8();
+  if (!IsUtf8(cell)) return NotUtf8();
+  if (cell.find('\0') != std::string_view::npos) {
+    RETURN_IF_ERROR(
+        Doubt("a field has a zero byte, as text in UTF-16 does",
+              "name the file's encoding with --encoding, or add --force to keep the byte"));
+  }
   return std::string(cell);
 }
 

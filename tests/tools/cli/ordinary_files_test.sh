@@ -22,6 +22,7 @@ for content in 'key,value\r\nM\xfcller,5\x80\r\n' 'M\xfcller\t5\x80\r\n' '{"key"
   check "Windows-1252 in $content" "*not UTF-8*--encoding*nothing was stored*<exit 2>" load a.txt "$content"
   check "is loaded with its name" "Müller=5€" load a.txt "$content" --encoding windows-1252
 done
+doubted "a zero byte in CSV" "zero byte" "b=2" a.csv 'b,2\nb,\x00\nb,2\n' --no-header
 doubted "binary TSV that is no export" "not UTF-8" "b=2" a.tsv 'b\t2\na\t\xff\n'
 check "binary TSV in the form of an export" "*note: a.tsv:1: *--encoding*b=2" load a.tsv 'a\t\xff\nb\t2\n'
 check "a short row" "*shorter* a=1 b=2" load a.csv 'key,value,more\na,1,x\nb,2\n'
