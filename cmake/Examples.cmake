@@ -24,12 +24,15 @@ if(BEACHDB_INSTALL)
   set(options.py -D INTERPRETER=python3)
   set(options.cjs -D INTERPRETER=node -D "NEEDS=${node_modules}/koffi"
                   -D "REMEDY=run scripts/setup/install-npm-packages")
-  beachdb_build_for_labels("examples;release" beachdb_shared)
+  set(tier.py release)
+  set(tier.cjs extra)
+  beachdb_build_for_labels("examples;release;extra" beachdb_shared)
   file(GLOB examples CONFIGURE_DEPENDS examples/*.py examples/node/*.cjs)
   foreach(source IN LISTS examples)
     cmake_path(GET source FILENAME file)
     cmake_path(GET source EXTENSION extension)
-    beachdb_program_test(examples/${file} "examples;release" "${source}" ${options${extension}})
+    beachdb_program_test(examples/${file} "examples;${tier${extension}}" "${source}"
+                         ${options${extension}})
     set_tests_properties(examples/${file} PROPERTIES
       ENVIRONMENT "BEACHDB_LIBRARY=$<TARGET_FILE:beachdb_shared>;NODE_PATH=${node_modules}")
   endforeach()

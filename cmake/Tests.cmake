@@ -4,7 +4,8 @@
 # A test has the label of its layer or suite, and the labels of the tiers that run it:
 #
 #   unit      make test-unit      release   make test
-#   asan      make asan           tsan      make tsan
+#   asan      make asan           extra     make test-all, after the tests of make test
+#   tsan      make tsan
 #
 # The target label_<label> builds everything that the tests with that label need.
 include(GoogleTest)
@@ -86,12 +87,13 @@ endfunction()
 #               $BEACHDB_BUILD_DIR; they print `skipped: REASON` to be skipped
 #
 #   TIERS       the tiers that run the suite (default: release and asan)
+#   EXTRA       the scripts, without .sh, that have the tier extra instead of release
 #   LINKS       the layers and the test libraries that the program links
 #   SOURCES     further sources of the program
 #   WITHOUT     the sources in the folder that a test library compiles instead
 #   NEEDS       the targets that the tests run or install
 function(beachdb_suite name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "TIERS;LINKS;SOURCES;WITHOUT;NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "TIERS;EXTRA;LINKS;SOURCES;WITHOUT;NEEDS")
   if(NOT arg_TIERS)
     set(arg_TIERS release asan)
   endif()
@@ -113,8 +115,13 @@ function(beachdb_suite name)
   file(GLOB scripts CONFIGURE_DEPENDS "${name}/*_test.sh")
   foreach(script IN LISTS scripts)
     cmake_path(GET script STEM stem)
+    set(own_labels ${labels})
+    if(stem IN_LIST arg_EXTRA)
+      list(TRANSFORM own_labels REPLACE "^release$" extra)
+      beachdb_build_for_labels(extra ${arg_NEEDS})
+    endif()
     add_test(NAME ${group}/${name}/${stem} COMMAND "${script}")
-    set_tests_properties(${group}/${name}/${stem} PROPERTIES LABELS "${labels}"
+    set_tests_properties(${group}/${name}/${stem} PROPERTIES LABELS "${own_labels}"
       TIMEOUT ${BEACHDB_TEST_TIMEOUT_S} SKIP_REGULAR_EXPRESSION "^skipped: "
       ENVIRONMENT "BEACHDB_BIN_DIR=${BEACHDB_BIN_DIR};BEACHDB_BUILD_DIR=${PROJECT_BINARY_DIR}")
   endforeach()

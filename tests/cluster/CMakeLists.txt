@@ -10,7 +10,7 @@ target_link_libraries(beachdb_simulated_cluster PUBLIC
 beachdb_suite(archive LINKS simulated_cluster)
 beachdb_suite(clients NEEDS beachd beach TIERS release asan tsan)
 beachdb_suite(history LINKS simulated_cluster undo)
-beachdb_suite(processes NEEDS beachd beach TIERS release asan tsan)
+beachdb_suite(processes NEEDS beachd beach TIERS extra asan tsan)
 beachdb_suite(scripts NEEDS ${programs})
 beachdb_suite(simulated LINKS simulated_cluster WITHOUT ${simulation})
 beachdb_suite(sharded LINKS simulated_cluster undo)

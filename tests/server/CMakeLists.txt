@@ -1,6 +1,6 @@
 # Defines the suites of the standalone server. cmake/Tests.cmake explains the arguments.
-beachdb_suite(inspector NEEDS beachd beach)
-beachdb_suite(migration NEEDS beachd beach)
+beachdb_suite(inspector NEEDS beachd beach TIERS extra asan)
+beachdb_suite(migration NEEDS beachd beach TIERS extra asan)
 beachdb_suite(model LINKS simulated_cluster)
 beachdb_suite(monitoring NEEDS beachd beach)
 beachdb_suite(processes LINKS daemon NEEDS ${programs} client_example TIERS release asan tsan)

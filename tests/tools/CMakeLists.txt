@@ -1,7 +1,7 @@
 # Defines the suites of the command-line tools. cmake/Tests.cmake explains the arguments.
 beachdb_suite(cli LINKS tools NEEDS ${programs} recovery_example)
 beachdb_suite(golden LINKS tools SOURCES cli/program.cc NEEDS ${BEACHDB_TOOL_PROGRAMS})
-beachdb_suite(kaitai LINKS tools SOURCES cli/program.cc NEEDS ${BEACHDB_TOOL_PROGRAMS})
+beachdb_suite(kaitai LINKS tools SOURCES cli/program.cc NEEDS ${BEACHDB_TOOL_PROGRAMS} TIERS extra asan)
 beachdb_suite(object_store LINKS objects net TIERS release asan tsan)
 
 if(BEACHDB_IMPORTED_ENGINES)

@@ -18,10 +18,15 @@ results() {  # FILE STATUS NAME...
 tiers() { "$root/scripts/check/check-tiers" --root "$work"; }
 
 results release/results/label_release.xml run "${tests[@]}"
+check "the results of make test alone are not enough" "*run make test-all first <exit 1>" tiers
+results release/results/label_extra.xml run engine/crash/script_test
 results asan-ubsan/results/label_asan.xml run engine/crash/KillTest.NeedsInvariants
 check "a tier without results is an error" "*run make tsan first <exit 1>" tiers
 results tsan/results/label_tsan.xml notrun wal/LogTest.Plain
 check "one tier is enough for each test" "tiers: 9 of 9 tests *" tiers
+results release/results/label_release.xml run "${tests[@]/engine\/crash\/script_test/other}"
+check "a test of make test-all counts" "tiers: 9 of 9 tests *" tiers
+results release/results/label_extra.xml notrun engine/crash/script_test
 
 for left_out in "${!tests[@]}"; do
   results release/results/label_release.xml run "${tests[@]:0:left_out}" "${tests[@]:left_out+1}"

@@ -29,16 +29,16 @@ ci() {
   echo "$status: $(xargs < calls); left out:$(awk '/LEFT OUT/ { printf " %s", $3 }' said)"
 }
 
-check "with enough time, every stage runs" "0: check-code test tsan asan; left out:" ci
+check "with enough time, every stage runs" "0: check-code test-all tsan asan; left out:" ci
 check "the plan comes first, and the end says that it was completed" \
-  "ci: the plan *make check-code *make test *make tsan *make asan CTEST_ARGS='-I 2,,3'*the whole plan has passed*" cat said
+  "ci: the plan *make check-code *make test-all *make tsan *make asan CTEST_ARGS='-I 2,,3'*the whole plan has passed*" cat said
 stages=()
-for stage in check-code test tsan asan; do
+for stage in check-code test-all tsan asan; do
   stages+=("$stage")
   check "a failure of $stage ends the run with an error" "2: ${stages[*]}; left out:" ci FAILS_AT="$stage"
   check "the summary names the failure of $stage" "ci: make $stage *FAILED" tail -n 1 said
 done
-check "a stage that is killed before the limit has failed" "137: check-code test tsan; left out:" ci KILLED_AT=tsan
+check "a stage that is killed before the limit has failed" "137: check-code test-all tsan; left out:" ci KILLED_AT=tsan
 
 asan_call() { ci "$@" > /dev/null; cat last_call; }
 for third in 3 1 2; do
@@ -61,11 +61,11 @@ all_thirds() {
 }
 check "the thirds have each test exactly once" "t1 t2 t3 t5 t6 t7 t9 t10" all_thirds
 
-check "without time, only the sanitizers are left out" "0: check-code test; left out: tsan asan" ci BEACHDB_CI_SECONDS=0
+check "without time, only the sanitizers are left out" "0: check-code test-all; left out: tsan asan" ci BEACHDB_CI_SECONDS=0
 check "the end says that the plan is incomplete" "*INCOMPLETE*tsan asan" tail -n 1 said
-check "without time, make test can still fail the run" "2: check-code test; left out:" \
-  ci BEACHDB_CI_SECONDS=0 FAILS_AT=test
-check "a sanitizer stage is stopped at the limit" "0: check-code test*; left out: tsan asan" \
+check "without time, make test-all can still fail the run" "2: check-code test-all; left out:" \
+  ci BEACHDB_CI_SECONDS=0 FAILS_AT=test-all
+check "a sanitizer stage is stopped at the limit" "0: check-code test-all*; left out: tsan asan" \
   ci BEACHDB_CI_SECONDS=2 HANGS_AT=tsan
 
 # This stub of timeout records the time that a stage gets. It kills the stage STOPS_AT as soon as that
@@ -81,7 +81,7 @@ exit 137
 END
 chmod +x stubs/timeout
 cat > clock.sh << 'END'
-make() { command make "$@"; [ "$1" != test ] || SECONDS=3600; }
+make() { command make "$@"; [ "$1" != test-all ] || SECONDS=3600; }
 set -T
 trap '[ "$BASHPID" != $$ ] || [ ! -e stopped ] || { rm stopped; SECONDS=4800; }' DEBUG
 unset BASH_ENV
@@ -89,16 +89,16 @@ END
 late_ci() { ci BASH_ENV="$work/clock.sh" "$@"; }
 late_ci STOPS_AT=nothing > /dev/null
 check "after an hour, a sanitizer gets at most 20 minutes" "1[12]?? 1[12]??" cat granted
-check "a stage that was still making progress is left out" "0: check-code test tsan asan; left out: asan" \
+check "a stage that was still making progress is left out" "0: check-code test-all tsan asan; left out: asan" \
   late_ci STOPS_AT=asan FIRST='echo "1/9 Test #1: wal/LogTest.Any ...***Skipped 0.1 sec"'
 for line in "1/9 Test #1: wal/LogTest.Any ...***"{Failed,Timeout,"Exception: SegFault","Not Run"}"   0.1 sec" "FAILED: wal_test"; do
-  check "'$line' before the limit fails the run" "1: check-code test tsan asan; left out:" \
+  check "'$line' before the limit fails the run" "1: check-code test-all tsan asan; left out:" \
     late_ci STOPS_AT=asan FIRST="echo '$line'"
 done
 # tee truncates the log when it starts, so the stub waits for that before it makes the log older.
-check "a stage that had been silent for long fails the run" "1: check-code test tsan asan; left out:" \
+check "a stage that had been silent for long fails the run" "1: check-code test-all tsan asan; left out:" \
   late_ci STOPS_AT=asan FIRST='echo Start; until grep -q Start logs/*; do sleep 0.01; done; touch -d "20 minutes ago" logs/*'
-check "a race that was reported before the limit fails the run" "1: check-code test tsan; left out:" \
+check "a race that was reported before the limit fails the run" "1: check-code test-all tsan; left out:" \
   late_ci STOPS_AT=tsan FIRST='echo "WARNING: ThreadSanitizer: data race" > build/tsan/races/report.1'
 
 [ "$failures" -eq 0 ] || exit 1

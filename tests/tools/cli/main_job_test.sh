@@ -5,6 +5,8 @@ cd "$(dirname "$0")/../../.."
 
 grep -q '100 of 100 writes were recovered' <<< "$(scripts/demo/first-result)" ||
   { echo "the first result is missing" >&2; exit 1; }
+grep -q 'the key is: spiral' <<< "$(scripts/demo/first-server)" ||
+  { echo "the server has not answered" >&2; exit 1; }
 
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
