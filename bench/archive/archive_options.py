@@ -12,7 +12,7 @@ SECTIONS = {
 SYSTEMS = ["standalone", "cluster"]
 ENVIRONMENT = """environment:
   BEACHDB_BIN_DIR  the folder of beachd, beach and bench_load (bin)
-  WEED             the program of SeaweedFS (the one that `make bench-archive` installs into build)
+  WEED             the program of SeaweedFS (the one that `make bench WHAT=archive` installs into build)
   DIR              the folder for the data, with space for several copies of the larger database (build)"""
 
 

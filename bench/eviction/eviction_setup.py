@@ -19,7 +19,7 @@ SECTIONS = {
 }
 ENVIRONMENT = """environment:
   BEACHDB_BIN_DIR  the folder of beachd and bench_load (bin)
-  REDIS            redis-server (the one that `make bench-eviction` installs into build)
+  REDIS            redis-server (the one that `make bench WHAT=eviction` installs into build)
   DIR              the folder for the data (build)"""
 VALUE_BYTES = 1024
 KEY_OVERHEAD_BYTES = 24  # Each key counts with this size, besides its name and its value.

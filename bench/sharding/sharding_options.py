@@ -18,8 +18,8 @@ SECTIONS = {
 
 ENVIRONMENT = """environment:
   BEACHDB_BIN_DIR  the folder of beachd, beach and bench_load (bin)
-  VALKEY           valkey-server 9, with valkey-cli in its folder (the one that `make bench-sharding` installs)
-  REDIS_BENCHMARK  redis-benchmark (the one that `make bench-sharding` installs)
+  VALKEY           valkey-server 9, with valkey-cli in its folder (the one that `make bench WHAT=sharding` installs)
+  REDIS_BENCHMARK  redis-benchmark (the one that `make bench WHAT=sharding` installs)
   DIR              the folder for the data, which needs about 15 GB for the large key (build)
   ROUNDS, MS       the defaults of --rounds and --ms"""
 

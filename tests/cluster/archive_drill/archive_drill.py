@@ -24,7 +24,7 @@ BEACHD, BEACH = built_program("beachd"), built_program("beach")
 MODULES = os.environ.get("BULLMQ_MODULES") or "build/job-queues/node_modules"
 CLIENT = ["node", str(Path(__file__).parents[1] / "job_queues/node_jobs.cjs")]
 PASSES = ["plain", "faulty"]
-ENVIRONMENT = """environment (the defaults are the programs that `make archive-drill` installs into build):
+ENVIRONMENT = """environment (the defaults are the programs that `make drill WHAT=archive` installs into build):
   BEACHDB_BIN_DIR  the folder of beachd and beach (bin)
   WEED             the program of SeaweedFS
   BULLMQ_MODULES   a node_modules folder with bullmq and ioredis

@@ -3,7 +3,7 @@
 # cluster mode. They must also follow a split, a move and a failover of a sharded cluster (see README.md).
 #
 #   cluster_clients_test.sh             tests redis-py and ioredis, if they are installed
-#   cluster_clients_test.sh --all       tests all five libraries; `make client-libraries` installs them
+#   cluster_clients_test.sh --all       tests all five libraries; `make drill WHAT=clients` installs them
 #   cluster_clients_test.sh LIBRARY...  tests these libraries, and fails if one is missing
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=tests/cluster/clients/nodes.sh

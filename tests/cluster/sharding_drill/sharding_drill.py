@@ -20,7 +20,7 @@ from sharding_steps import Plan, ShardingDrill
 BEACHD, BEACH = built_program("beachd"), built_program("beach")
 MODULES = os.environ.get("BULLMQ_MODULES") or "build/job-queues/node_modules"
 SERVED_HASHED_DATABASE = 15
-ENVIRONMENT = """environment (the defaults are the programs that `make sharding-drill` installs into build):
+ENVIRONMENT = """environment (the defaults are the programs that `make drill WHAT=sharding` installs into build):
   BEACHDB_BIN_DIR  the folder of beachd and beach (bin)
   BULLMQ_MODULES   a node_modules folder with bullmq and ioredis
   DIR              the folder for the data and the logs, which are kept if the drill fails (build)"""

@@ -23,7 +23,7 @@ from typed_keys import Accident
 from undo_steps import UndoDrill
 
 BEACHD, BEACH = built_program("beachd"), built_program("beach")
-ENVIRONMENT = """environment (the defaults are the programs that `make undo-drill` installs into build):
+ENVIRONMENT = """environment (the defaults are the programs that `make drill WHAT=undo` installs into build):
   BEACHDB_BIN_DIR  the folder of beachd and beach (bin)
   WEED             the program of SeaweedFS
   DIR              the folder for the data and the logs, which are kept if the drill fails (build)"""

@@ -1,7 +1,7 @@
 // Tests the crash harness itself. The harness must be able to read and replay its own artifacts,
 // detect a database that loses data, and find no fault in a short run against BeachDB.
 //
-// For a long run, use `make crash-check` or `crash run --profile full --seed N`.
+// For a long run, use `make drill WHAT=crash` or `crash run --profile full --seed N`.
 #include <sys/wait.h>
 
 #include <cstdlib>

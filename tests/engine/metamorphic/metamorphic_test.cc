@@ -95,7 +95,7 @@ std::optional<Mismatch> Fault(const Case& c, RunOutcome* outcome = nullptr) {
 void Report(const Case& failing, const Mismatch& mismatch, const std::string& replay) {
   std::cerr << "step " << mismatch.step << ": " << mismatch.what << "\nreplay: " << replay
             << "\nshrinking\n";
-  // Shrinking takes minutes in a debug build, and make mutants needs only the verdict.
+  // Shrinking takes minutes in a debug build, and make check WHAT=mutants needs only the verdict.
   const std::size_t tries = GTEST_FLAG_GET(fail_fast) ? 0 : kShrinkTries;
   const Case shrunk = Shrink(
       failing, [](const Case& c) { return Fault(c).has_value(); }, tries);

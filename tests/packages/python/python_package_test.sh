@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds a wheel of the Python package, installs it outside the checkout, and tests it there. To save
 # time, the wheel is not optimised and links the library of the build under test, with its
-# sanitizers. `make python-package` tests the complete build from source.
+# sanitizers. `make check WHAT=python-package` tests the complete build from source.
 # shellcheck source=tests/packages/install/installed_tree.sh
 . "$(dirname "$0")/../install/installed_tree.sh"
 

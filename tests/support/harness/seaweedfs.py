@@ -38,7 +38,7 @@ class SeaweedFS:
 
     def __init__(self, directory: Path, bucket: str) -> None:
         if not WEED.exists():
-            raise RuntimeError(f"{WEED} is missing: run make object-store-tools, or set WEED to the program")
+            raise RuntimeError(f"{WEED} is missing: run make drill WHAT=object-store, or set WEED to the program")
         self.directory = directory.resolve()
         self.bucket = bucket
         self.access_key = "TEST" + secrets.token_hex(8).upper()
