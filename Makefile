@@ -420,7 +420,9 @@ endef
 
 define bench.instructions ## the same as make bench-instructions
 scripts/setup/install-packages bench
+scripts/setup/install-rust
 scripts/build --configure instructions instructions
+scripts/build release beachd
 scripts/bench/bench-instructions
 endef
 
