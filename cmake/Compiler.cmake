@@ -55,8 +55,10 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(BEACHDB_CCACHE_PROGRAM ccache)
   set(BEACHDB_CCACHE "${BEACHDB_CCACHE_PROGRAM}" CACHE STRING "The ccache program, or OFF")
   if(BEACHDB_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+    # The cache has room for all presets. GCC never writes the same precompiled header twice, so
+    # evicting one would make every object that uses it compile again.
     set(CMAKE_CXX_COMPILER_LAUNCHER
-        env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
+        env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1 CCACHE_MAXSIZE=20G
         CCACHE_SLOPPINESS=pch_defines,time_macros "${BEACHDB_CCACHE}")
     add_compile_options(-fmacro-prefix-map=../../=)
   endif()
