@@ -1,4 +1,4 @@
-"""Runs the part of the drill that `make test` includes: short_drill.py SEED. See README.md."""
+"""Runs the part of the drill that `make test-all` includes: short_drill.py SEED. See README.md."""
 
 import shutil
 import sys

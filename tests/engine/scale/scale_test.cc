@@ -2,8 +2,8 @@
 // directions must match a checksum that is computed independently. Peak memory and the longest
 // write latency must stay within their limits.
 //
-// BEACHDB_SCALE_RECORDS sets the number of records (`make check WHAT=scale` uses 10 million). Sanitizers
-// distort memory and time, so with them only the results are checked.
+// BEACHDB_SCALE_RECORDS sets the number of records (`make check WHAT=scale` uses 10 million).
+// Sanitizers distort memory and time, so with them only the results are checked.
 #include <algorithm>
 #include <cinttypes>
 #include <cstdio>

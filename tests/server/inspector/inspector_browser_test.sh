@@ -6,7 +6,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
 if ! CHROMIUM=$(command -v "${CHROMIUM:-chromium-headless-shell}" || command -v "${CHROMIUM:-chromium}"); then
-  echo "skipped: Chromium is missing: run scripts/setup/install-packages test"
+  echo "skipped: Chromium is missing: run scripts/setup/install-packages test-all"
   exit 0
 fi
 BEACHDB_BIN_DIR=$(realpath "${BEACHDB_BIN_DIR:-$here/../../../bin}")

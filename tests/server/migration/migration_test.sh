@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 export REDIS=${REDIS:-$PWD/../../../build/conda/clients/bin/redis-server}
-[ -x "$REDIS" ] || { echo "skipped: redis-server is missing: make test installs it with micromamba"; exit 0; }
+[ -x "$REDIS" ] || { echo "skipped: redis-server is missing: make test-all installs it with micromamba"; exit 0; }
 export VALKEY=${VALKEY:-$PWD/../../../build/conda/valkey-server/bin/valkey-server}
 export PYTHONPATH=$PWD/../../support
 # Debian's redis-py leaves a socket open after a refused connection.

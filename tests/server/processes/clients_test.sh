@@ -12,7 +12,7 @@ pythons=(/usr/bin/python3)
 if newest=$root/build/conda/clients/bin && [ -d "$newest" ]; then
   tools+=("$newest") pythons+=("$newest/python")
 else
-  echo "left out: the clients of conda-forge are missing: make test installs them with micromamba"
+  echo "left out: the clients of conda-forge are missing: make test-all installs them with micromamba"
 fi
 
 count_lines() { "$@" | wc -l; }

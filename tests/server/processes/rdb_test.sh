@@ -16,7 +16,7 @@ read -r -a programs <<< "$work/redis-server ${BEACHDB_RDB_SERVERS:-}"
 if newest=$root/build/conda/clients/bin/redis-server && [ -x "$newest" ]; then
   programs+=("$newest")
 else
-  echo "left out: the Redis of conda-forge is missing: make test installs it with micromamba"
+  echo "left out: the Redis of conda-forge is missing: make test-all installs it with micromamba"
 fi
 
 start_peer() {  # PROGRAM; it loads dump.rdb if that exists

@@ -36,7 +36,7 @@ ln -s "$(command -v redis-check-rdb)" real/redis-server
 names first > ours/names
 for program in real/redis-server "$root"/build/conda/clients/bin/redis-server \
   "${VALKEY:-$root/build/conda/valkey-server/bin/valkey-server}"; do
-  [ -x "$program" ] || { echo "left out: $program is missing: make test installs it with micromamba"; continue; }
+  [ -x "$program" ] || { echo "left out: $program is missing: make test-all installs it with micromamba"; continue; }
   : > real/log
   "$program" --port 0 --unixsocket socket --dir real > real/log &
   peer=$!
