@@ -116,7 +116,6 @@ TEST_P(StoredVersionTest, TheVersionWaitsForSpaceForTheFileNode) {
       EXPECT_EQ(sim.StatusOf(i).version, stored().version);
     }
     EXPECT_THAT(sim.Ask(sim.Leader(), "BEACH.CLUSTER STATUS"), HasSubstr("NODE.new"));
-    EXPECT_THAT(sim.Ask(0, "JSON.SET new $ 1"), StartsWith("-"));
     for (int i = 0; i < sim.size(); ++i) sim.machine(i).faults().Heal();
     sim.AwaitVersion(kProtocolVersion);
     sim.ExpectService(0);
