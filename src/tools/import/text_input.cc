@@ -123,11 +123,16 @@ Result<std::size_t> TextInput::Convert(std::span<char> out) {
 }
 
 bool LooksLikeUtf16(std::string_view line) {
-  // The line ends with a zero byte in both byte orders. Big-endian text also starts with one.
-  if (line.starts_with('\0')) line.remove_prefix(1);
+  // Big-endian text starts with a zero byte, and its line ends with the first half of the newline.
+  // Little-endian text with other characters than Latin-1 fails in a later line.
+  const bool is_big_endian = line.starts_with('\0') && line.ends_with('\0');
+  if (is_big_endian) line.remove_suffix(1);
   for (std::size_t at = 0; at + 1 < line.size(); at += 2) {
-    const auto byte = static_cast<unsigned char>(line[at]);
-    if (line[at + 1] != '\0' || (byte < ' ' && byte != '\t' && byte != '\r')) return false;
+    const auto high = static_cast<unsigned char>(line[is_big_endian ? at : at + 1]);
+    const auto low = static_cast<unsigned char>(line[is_big_endian ? at + 1 : at]);
+    const bool is_text = high == 0 ? low >= ' ' || low == '\t' || low == '\r'
+                                   : is_big_endian && (high & low) != 0xff;
+    if (!is_text) return false;
   }
   return !line.empty() && line.size() % 2 == 0;
 }

@@ -136,6 +136,8 @@ TEST_F(LoadKindsTest, OtherKindsAreRefusedWithTheCause) {
       {"Latin-1 in a header", "cl\xe9,value\na,1\n", kCsv, "--encoding"},
       {"UTF-16LE without a mark", "k\0\t\0v\0\n\0"s, kTsv, "--encoding UTF-16LE"},
       {"UTF-16BE without a mark", "\0k\0\t\0v\0\n"s, kTsv, "--encoding UTF-16BE"},
+      {"UTF-16BE with a euro sign", "\0a\0\t\x20\xac\0\n\0b\0\t\0x\0\n"s, kTsv,
+       "--encoding UTF-16BE"},
       {"Cyrillic UTF-16 without a mark", "\x3a\4\t\0\x3b\4\r\0\n\0"s, kTsv, "--encoding"},
       {"mixed line endings", "key,value\ra,\"1\n2\"\r", kCsv, "lone carriage returns"},
       {"half a character", "{\"key\":\"a\",\"value\":\"\\ud83d\"}\n", kJsonl, "in UTF-8"},
