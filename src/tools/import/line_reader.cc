@@ -11,7 +11,6 @@ namespace beachdb::tools {
 namespace {
 
 constexpr std::size_t kChunkBytes = 256u << 10;
-constexpr std::size_t kNewlineSearchBytes = 64u << 10;
 
 }  // namespace
 
@@ -47,10 +46,12 @@ Result<std::optional<LineReader::Line>> LineReader::TakeLine(std::size_t end) {
   const Line line{{buffer_.data() + begin_, end - begin_}, end < buffer_.size()};
   begin_ = line.ended ? end + 1 : end;
   if (++line_number_ == 1 && !input_.has_encoding() && LooksLikeUtf16(line.text)) {
-    return Error(Code::kInvalidArgument,
-                 fmt::format("{} is UTF-16 without a byte order mark: save it as UTF-8, or load it "
-                             "with --encoding UTF-16{}",
-                             name(), line.text.starts_with('\0') ? "BE" : "LE"));
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format(
+            "{} is UTF-16 without a byte order mark: save it as UTF-8, or give `beach load` "
+            "--encoding UTF-16{}",
+            name(), line.text.starts_with('\0') ? "BE" : "LE"));
   }
   return std::optional(line);
 }
@@ -71,8 +72,8 @@ Result<std::optional<LineReader::Line>> LineReader::Next() {
     const std::size_t newline =
         has_lone_returns_ ? buffer_.find_first_of("\r\n", searched) : buffer_.find('\n', searched);
     if (newline != std::string::npos) return TakeLine(newline);
-    if (line_number_ == 0 && (at_end_ || buffer_.size() >= kNewlineSearchBytes)) {
-      const std::size_t first = std::string_view(buffer_).substr(0, kNewlineSearchBytes).find('\r');
+    if (line_number_ == 0 && (at_end_ || buffer_.size() >= kChunkBytes)) {
+      const std::size_t first = std::string_view(buffer_).substr(0, kChunkBytes).find('\r');
       has_lone_returns_ = first != std::string_view::npos;
       if (has_lone_returns_) return TakeLine(first);
     }

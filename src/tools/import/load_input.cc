@@ -346,8 +346,9 @@ Status LoadInput::FindColumns() {
   // Some spreadsheets write a line such as "sep=;" above the table. Skip it.
   blank_ = !source_.no_header || first.empty() || first.starts_with("sep=");
   if (first.empty() || first.starts_with("sep=")) return OkStatus();
-  // Otherwise all rows up to the first '\n' would be taken for one. A record may quote a '\r'.
-  if (first.find('\r') < (source_.no_header ? first.find('"') : std::string_view::npos)) {
+  // Otherwise all rows up to the first '\n' would be taken for one. A field may quote a '\r'.
+  const std::string_view before_return = first.substr(0, first.find('\r'));
+  if (before_return.size() < first.size() && std::ranges::count(before_return, '"') % 2 == 0) {
     return Error(Code::kInvalidArgument,
                  Where() +
                      "the file mixes lone carriage returns with other line endings: save it "

@@ -59,6 +59,9 @@ TEST_F(LoadKindsTest, TextIsTakenAsEditorsAndSpreadsheetsSaveIt) {
   ExpectLoaded("a byte order mark", "\xef\xbb\xbf" + kShells, kTsv, kShells);
   ExpectLoaded("Windows line ends", "conch\tspiral\r\nwhelk\tleft-handed\r\n", kTsv, kShells);
   ExpectLoaded("line ends of old Macs", "conch\tspiral\rwhelk\tleft-handed\r", kTsv, kShells);
+  const std::string long_line = "a\t" + std::string(100'000, 'v');
+  ExpectLoaded("and a long first line", long_line + "\rb\t1\r", kTsv, long_line + "\nb\t1\n");
+  ExpectLoaded("a quoted return in a header", "key,value,\"x\ry\"\na,1,2\n", kCsv, "a\t1\n");
   ExpectLoaded("blank lines", "\nconch\tspiral\n  \nwhelk\tleft-handed\n\n\n", kTsv, kShells);
   ExpectLoaded("Unicode text of a spreadsheet",
                "\xff\xfe"
