@@ -65,7 +65,7 @@ class ClusterNode final : public GroupNode {
   //
   // Gives the root its sharding settings, after which its leaders seal it by themselves. From then
   // until it is emptied, the root changes neither its members nor its settings. The leader ignores
-  // the request unless the cluster has kShardsVersion, and all members are live voters.
+  // the request unless the cluster has kOldestVersion, and all members are live voters.
   void BeginSharding(const Layout& layout);
   // Replaces the settings if they are still `expected`. The layout cannot change.
   void ChangeSettings(const ShardingSettings& expected, const ShardingSettings& settings);
