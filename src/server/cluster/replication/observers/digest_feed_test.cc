@@ -250,6 +250,7 @@ TEST_F(DigestFeedTest, NewNamesMissNothingOfAFilteredDigestInTransit) {
 }
 
 TEST_F(DigestFeedTest, NamesThatChangeDuringEveryRoundTripDoNotStopTheDigests) {
+  service_.channels.Add({.name = "before the first round"}, 1);
   for (std::size_t round = 0; round < 30; ++round) {
     Publish("hello");
     SendRequest();
