@@ -32,29 +32,32 @@ constexpr struct {
     {"storage/tree/space_reserve.cc", "file->Truncate("},  // the reserve file holds no data
     {"storage/tree/space_reserve.cc", "file)->Truncate("},
     {"storage/tree/space_reserve.cc", "fs_.RemoveFile("},
-    {"server/raft_store/spare_files.cc", "file.Sync("},  // a spare file holds no data
-    {"server/raft_store/spare_files.cc", "file->Truncate("},
-    {"server/raft_store/spare_files.cc", "fs.RemoveFile("},
+    {"server/raft/raft_store/spare_files.cc", "file.Sync("},  // a spare file holds no data
+    {"server/raft/raft_store/spare_files.cc", "file->Truncate("},
+    {"server/raft/raft_store/spare_files.cc", "fs.RemoveFile("},
     // Settle syncs only the end mark, after raft_log_sync has made the records durable.
-    {"server/raft_store/log_file_writer.cc", "file_->Sync("},
+    {"server/raft/raft_store/log_file_writer.cc", "file_->Sync("},
     // The file raft.end may lag behind the log, so no step depends on its syncs.
-    {"server/raft_store/log_end_file.cc", "file_->Sync("},
-    {"server/raft_store/log_end_file.cc", "fs.SyncDirectory("},
-    {"server/raft_store/raft_log.cc", "writer_->Sync("},  // LogFileWriter::Sync has a failpoint
-    {"server/replication/raft/raft_group.cc", "log_->Sync("},    // also calls LogFileWriter::Sync
+    {"server/raft/raft_store/log_end_file.cc", "file_->Sync("},
+    {"server/raft/raft_store/log_end_file.cc", "fs.SyncDirectory("},
+    {"server/raft/raft_store/raft_log.cc",
+     "writer_->Sync("},  // LogFileWriter::Sync has a failpoint
+    {"server/cluster/replication/raft/raft_group.cc",
+     "log_->Sync("},                                             // also calls LogFileWriter::Sync
     {"server/server_base/data_directory.cc", "fs.RemoveFile("},  // the files are no longer needed
-    {"server/snapshots/download.cc", "fs_.RemoveFile("},         // the file is fetched again
-    {"server/raft_store/offline.cc", "fs_.RemoveFile("},         // offline_step_sync follows
-    {"server/raft_store/offline.cc", "fs_.Rename("},
-    {"server/snapshots/old_engines.cc", "fs.Rename("},            // engine_move_sync follows
-    {"server/archive/timeline_file.cc", "fs.RemoveFile("},        // the file may return
-    {"server/raft_store/node_log.cc", "log_->Sync("},             // calls LogFileWriter::Sync
-    {"server/server_base/data_directory.cc", "file->Truncate("},  // member_file_sync follows
-    {"server/archive/restore/expiry_clock.cc", "fs.Rename("},     // the copy is made again
-    {"server/archive/restore/expiry_clock.cc", "fs.SyncDirectory("},
-    {"server/sharding/sleep_supervisor.cc", "file->Sync("},  // the probe holds no data
-    {"server/sharding/sleep_supervisor.cc", "fs.RemoveFile("},
-    {"server/predecessor/takeover.cc", "fs_.SyncDirectory("},  // repeats the sync of a restore
+    {"server/raft/snapshots/download.cc", "fs_.RemoveFile("},    // the file is fetched again
+    {"server/raft/raft_store/offline.cc", "fs_.RemoveFile("},    // offline_step_sync follows
+    {"server/raft/raft_store/offline.cc", "fs_.Rename("},
+    {"server/raft/snapshots/old_engines.cc", "fs.Rename("},            // engine_move_sync follows
+    {"server/backups/archive/timeline_file.cc", "fs.RemoveFile("},     // the file may return
+    {"server/raft/raft_store/node_log.cc", "log_->Sync("},             // calls LogFileWriter::Sync
+    {"server/server_base/data_directory.cc", "file->Truncate("},       // member_file_sync follows
+    {"server/backups/archive/restore/expiry_clock.cc", "fs.Rename("},  // the copy is made again
+    {"server/backups/archive/restore/expiry_clock.cc", "fs.SyncDirectory("},
+    {"server/cluster/sharding/sleep_supervisor.cc", "file->Sync("},  // the probe holds no data
+    {"server/cluster/sharding/sleep_supervisor.cc", "fs.RemoveFile("},
+    {"server/backups/predecessor/takeover.cc",
+     "fs_.SyncDirectory("},  // repeats the sync of a restore
 };
 
 std::string Trimmed(const std::string& text) {
