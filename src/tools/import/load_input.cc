@@ -51,6 +51,11 @@ Error NotUtf8() {
 
 // Completes the error of a TSV or JSON line that does not parse.
 Error AboutLine(const Error& error, LoadFormat format, std::string_view line) {
+  if (line == "*2") {  // Redis starts such a file with SELECT.
+    return {error.code(),
+            "this is an append-only file of Redis, which only a new server loads: start `beachd "
+            "--redis-dir` with its directory"};
+  }
   const std::string message =
       format == LoadFormat::kTsv
           ? fmt::format("{}, in the line '{}'; --format selects another format", error.message(),
