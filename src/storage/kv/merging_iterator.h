@@ -191,6 +191,12 @@ class MergingIterator {
     }
     front.live = false;
     front.key_prefix = kDirection == Direction::kForward ? ~KeyPrefix128{0} : 0;
+    return HasEndedCleanly(source);
+  }
+
+  // Keeps the error of an invalid source, if it has one. This happens once per source, so it stays
+  // out of the code of a step.
+  [[gnu::noinline]] bool HasEndedCleanly(const Source& source) {
     Status status = source.status();
     if (status.ok()) return true;
     current_ = nullptr;
