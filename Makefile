@@ -13,7 +13,7 @@ RUN_TESTS = -j $(TEST_JOBS) $(CTEST_ARGS)
 SELECTION = $(LAYER)$(SUITE)$(CTEST_ARGS)
 TEST_UNLESS_DONE = $(if $(wildcard build/release/results/label_extra.xml),,test-all)
 # README.md states the same time.
-FIRST_RUN := about 12 CPU minutes
+FIRST_RUN := about 19 CPU minutes
 
 PROGRAMS := $(patsubst %_main.cc,%,$(notdir $(wildcard src/tools/*/*_main.cc))) beachd \
             bench bench_load
