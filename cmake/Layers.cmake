@@ -24,7 +24,7 @@ function(beachdb_layer_files layer out_sources out_tests)
 endfunction()
 
 # These layers spend their time in other layers, in libraries or in waiting, so a release compiles
-# them with -O1. That takes half as long as -O3.
+# them with -O1. That saves about a quarter of their compile time.
 set(cold_layers objects reports archive predecessor history undo http file_views inspector tools)
 
 # Defines the static library `target` from the sources in the further arguments. The only compiler
