@@ -15,7 +15,6 @@
 #include "service/dispatch/dispatcher.h"
 #include "service/errors.h"
 #include "service/session/session.h"
-#include "types/receipt.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::server {
@@ -70,15 +69,6 @@ class RoutedScanConnection final : public rdb_keys::ScanConnection {
   const std::shared_ptr<service::OpenScans> scans_ = std::make_shared<service::OpenScans>();
 };
 
-// The protocol has no way to tell the client, so the log does.
-void LogOmittedReceipts(const Logger& logger, std::uint64_t count) {
-  if (count == 0) return;
-  logger.Warning(
-      fmt::format("the RDB file for SYNC omits the jobs of {} open receipt{}: stop the workers "
-                  "before a migration",
-                  count, count == 1 ? "" : "s"));
-}
-
 }  // namespace
 
 RdbTransfer::Piece RdbTransfer::Take() {
@@ -98,8 +88,6 @@ Result<std::uint64_t> RdbTransfer::WriteKeys(const rdb::ByteSink& sink) {
   const std::shared_ptr<Db> db = served.Current();
   // The snapshot is taken before the check, because one after the root's seal lacks later writes.
   if (types::SnapshotRecords records(*db); !service_.is_sharded()) {
-    ASSIGN_OR_RETURN(const std::uint64_t receipts, types::CountReceipts(records));
-    LogOmittedReceipts(service_.logger, receipts);
     return rdb_keys::WriteKeyspace(records, product_, [&](std::string_view bytes) -> Status {
       if (served.Current() == db) return sink(bytes);
       return Error(Code::kBusy, "this node has replaced its database with a snapshot of a peer");
@@ -108,8 +96,6 @@ Result<std::uint64_t> RdbTransfer::WriteKeys(const rdb::ByteSink& sink) {
   const auto connect = [this](int database) -> std::unique_ptr<rdb_keys::ScanConnection> {
     return std::make_unique<RoutedScanConnection>(service_, login_, database);
   };
-  ASSIGN_OR_RETURN(const std::uint64_t receipts, rdb_keys::CountRemoteReceipts(*connect(0)));
-  LogOmittedReceipts(service_.logger, receipts);
   return rdb_keys::WriteScannedKeyspace(connect, product_, sink);
 }
 

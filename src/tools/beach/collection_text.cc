@@ -79,7 +79,8 @@ Result<std::string> CollectionPreview(ScanFormat format, const types::Collection
   constexpr std::size_t kBytesMax = 1024;
   if (format != ScanFormat::kText && format != ScanFormat::kJsonl) {
     const char* const name = format == ScanFormat::kCsv ? "CSV" : "TSV";
-    return FormatHoldsOnlyStrings(format == ScanFormat::kHex ? "hex" : name, collection);
+    return FormatHoldsOnlyStrings(format == ScanFormat::kHex ? "hex" : name, collection.name(),
+                                  collection.metadata.type);
   }
   std::vector<std::string> rows;
   std::size_t bytes = 0;
@@ -101,11 +102,10 @@ Result<std::string> CollectionPreview(ScanFormat format, const types::Collection
   return json.Raw("elements", JsonArray(rows)).Add("truncated", is_truncated).Text();
 }
 
-Error FormatHoldsOnlyStrings(std::string_view format, const types::Collection& collection) {
-  return {
-      Code::kInvalidArgument,
-      fmt::format("the key '{}' holds a {}, and {} holds only strings: use --format jsonl",
-                  EscapeBytes(collection.name()), types::NameOf(collection.metadata.type), format)};
+Error FormatHoldsOnlyStrings(std::string_view format, std::string_view key, types::Type type) {
+  return {Code::kInvalidArgument,
+          fmt::format("the key '{}' holds a {}, and {} holds only strings: use --format jsonl",
+                      EscapeBytes(key), types::NameOf(type), format)};
 }
 
 }  // namespace beachdb::tools

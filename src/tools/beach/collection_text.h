@@ -17,6 +17,6 @@ Status PrintCollection(const Common& common, const types::Collection& collection
 // kInvalidArgument for the formats that hold only strings.
 Result<std::string> CollectionPreview(ScanFormat format, const types::Collection& collection);
 // Returns the error for a collection that the named format cannot hold.
-Error FormatHoldsOnlyStrings(std::string_view format, const types::Collection& collection);
+Error FormatHoldsOnlyStrings(std::string_view format, std::string_view key, types::Type type);
 
 }  // namespace beachdb::tools

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -17,6 +16,7 @@
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "io/file_system.h"
+#include "rdb_keys/open_jobs.h"
 #include "rdb_keys/remote_scan.h"
 #include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
@@ -39,9 +39,9 @@
 #include "tools/import/expiry_unit.h"
 #include "tools/import/load_input.h"
 #include "tools/import/text_input.h"
-#include "types/receipt.h"
 #include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
+#include "types/transfer/contents.h"
 
 namespace beachdb::tools {
 namespace {
@@ -113,6 +113,7 @@ std::vector<Answer> ServerSnapshot::Pipeline(std::span<const Client::Words> requ
   Client::Words first = requests.front();
   if (first[0] == "BEACH.CLOSE") return std::vector<Answer>(1);
   if (first[0] != "BEACH.NEXT") return server_.Pipeline(requests);
+  first.resize(3);
   first.emplace_back("KEEP");
   return server_.Pipeline({&first, 1});
 }
@@ -129,8 +130,11 @@ class RecordExporter {
                  Progress& progress, Consent& consent);
 
   Status Begin();
-  // Writes the remaining records of `it`, each with `prefix` before its key.
-  Status AddAll(Records& it, std::string_view prefix);
+  // Writes the remaining records of `it` together with `jobs`, and puts `prefix` before each key.
+  Status AddAll(Records& it, rdb_keys::OpenJobs& jobs, std::string_view prefix);
+  // Works like AddAll for a range of the database that `connection` has selected.
+  Status AddScanned(rdb_keys::ScanConnection& connection, const ClientScanOptions& range,
+                    std::string_view prefix);
   // Writes a record from which a load creates an index or a library. `name` is for messages.
   Status AddDefinition(std::string_view name, std::string_view key, std::string_view value);
   Status Finish();
@@ -141,7 +145,8 @@ class RecordExporter {
   bool is_table() const { return format_ == ExportFormat::kTsv || format_ == ExportFormat::kCsv; }
   const char* table_name() const { return format_ == ExportFormat::kTsv ? "TSV" : "CSV"; }
   // Writes nothing if the collection has expired before its first chunk.
-  Status AddCollection(std::string_view key, const Records& at);
+  Status AddCollection(std::string_view prefix, std::string_view name,
+                       const types::Contents& contents);
   Status AddString(std::string_view key, const Records& at);
   Status AddRow(std::string_view key, const Records& at);
 
@@ -166,36 +171,55 @@ Status RecordExporter::Begin() {
   return format_ == ExportFormat::kCsv ? out_.Write(std::string(kCsvHeader) + "\n") : OkStatus();
 }
 
-Status RecordExporter::AddAll(Records& it, std::string_view prefix) {
+Status RecordExporter::AddAll(Records& it, rdb_keys::OpenJobs& jobs, std::string_view prefix) {
+  const rdb_keys::OpenJobs::QueueWriter add_queue = [&](std::string_view name,
+                                                        const types::Contents& queue) {
+    return AddCollection(prefix, name, queue);
+  };
   std::string prefixed;
   for (; it.Valid() && !out_.closed(); it.Next()) {
-    const std::string_view key =
-        prefix.empty() ? it.key() : std::string_view(prefixed.assign(prefix).append(it.key()));
+    ASSIGN_OR_RETURN(const bool is_added, jobs.WriteUpTo(it.source(), it.record(), add_queue));
+    if (is_added) continue;
     if (it.is_collection()) {
-      RETURN_IF_ERROR(AddCollection(key, it));
+      const Result<types::Contents> contents = types::ContentsOf(it.source(), it.record());
+      if (!contents.ok()) return AboutCollection(it.key(), contents.error());
+      RETURN_IF_ERROR(AddCollection(prefix, it.key(), *contents));
       continue;
     }
+    const std::string_view key =
+        prefix.empty() ? it.key() : std::string_view(prefixed.assign(prefix).append(it.key()));
     RETURN_IF_ERROR(is_table() ? AddRow(key, it) : AddString(key, it));
     constexpr std::uint64_t kOften = 256;
     if (++records_ % kOften == 0) progress_.Show(records_, 0, 0);
   }
-  return it.status();
+  RETURN_IF_ERROR(it.status());
+  return out_.closed() ? OkStatus() : jobs.WriteRest(add_queue);
 }
 
-Status RecordExporter::AddCollection(std::string_view key, const Records& at) {
-  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+Status RecordExporter::AddScanned(rdb_keys::ScanConnection& connection,
+                                  const ClientScanOptions& range, std::string_view prefix) {
+  auto scan =
+      std::make_unique<rdb_keys::RemoteScan>(connection, range, rdb_keys::RemoteScan::Jobs::kList);
+  rdb_keys::OpenJobs& jobs = scan->jobs();
+  Records it(std::move(scan));
+  return AddAll(it, jobs, prefix);
+}
+
+Status RecordExporter::AddCollection(std::string_view prefix, std::string_view name,
+                                     const types::Contents& contents) {
   if (is_table()) {
-    const Error refusal = FormatHoldsOnlyStrings(table_name(), collection);
+    const Error refusal = FormatHoldsOnlyStrings(table_name(), name, contents.type);
     return Error(refusal.code(), refusal.message() + " or batches");
   }
+  const std::string key = std::string(prefix).append(name);
   bool has_begun = false;
-  const Status written = types::WriteChunks(collection, [&](const types::Chunk& chunk) -> Status {
+  const Status written = types::WriteChunks(contents, [&](const types::Chunk& chunk) -> Status {
     has_begun = true;
     if (format_ == ExportFormat::kBatches) {
       return stream_.PutChunk(key.empty() ? kStoredEmptyKey : key, chunk.Encode(),
-                              at.expires_at_ms());
+                              contents.expires_at_ms);
     }
-    ASSIGN_OR_RETURN(const std::string line, ToChunkLine(key, chunk, at.expires_at_ms()));
+    ASSIGN_OR_RETURN(const std::string line, ToChunkLine(key, chunk, contents.expires_at_ms));
     return out_.Write(line + "\n");
   });
   if (written.ok()) progress_.Show(++records_, 0, 0);
@@ -256,82 +280,6 @@ Status RecordExporter::AddDefinition(std::string_view name, std::string_view key
 
 Status RecordExporter::Finish() {
   return format_ == ExportFormat::kBatches ? stream_.Finish() : OkStatus();
-}
-
-// ---- open receipts -----------------------------------------------------------------------------
-
-using QueueVisitor = std::function<void(std::string_view stored_key)>;
-
-Status VisitQueuesOfStoredReceipts(types::Records& records, const QueueVisitor& visit) {
-  return records.Scan(types::ReceiptKey(0, 0), types::kReceiptsEnd, ScanOrder::kForward,
-                      [&](const types::Record& record) -> Result<bool> {
-                        ASSIGN_OR_RETURN(const auto receipt, types::DecodeReceipt(record.value));
-                        visit(receipt.queue);
-                        return true;
-                      });
-}
-
-Status VisitQueuesOfListedReceipts(Remote& server, const QueueVisitor& visit) {
-  const Error malformed(Code::kIoError, "the server sent a malformed list of receipts");
-  std::string cursor = "0";
-  do {
-    ASSIGN_OR_RETURN(const Answer page, server.Ask({"BEACH.RECEIPTS", "LIST", "CURSOR", cursor}));
-    if (page.items.size() != 2 || !page.items[0].bytes) return malformed;
-    for (const Answer& receipt : page.items[1].items) {
-      // The map starts with the fields db and queue.
-      if (receipt.items.size() < 4) return malformed;
-      const std::int64_t database = receipt.items[1].integer.value_or(-1);
-      if (database < 0 || database >= service::kDatabases) return malformed;
-      visit(service::StoredKey(static_cast<int>(database), receipt.items[3].bytes.value_or("")));
-    }
-    cursor = *page.items[0].bytes;
-  } while (cursor != "0");
-  return OkStatus();
-}
-
-Result<std::uint64_t> CountAllReceipts(const Common& common, DatabaseUse& db) {
-  if (common.remote != nullptr) return rdb_keys::CountRemoteReceipts(*common.remote);
-  types::SnapshotRecords records(db.local());
-  return types::CountReceipts(records);
-}
-
-// Only an admin may list a server's receipts, whereas every reader may count them all.
-Result<std::uint64_t> CountExportedReceipts(const Common& common, DatabaseUse& db,
-                                            const service::KeyRange& exported) {
-  ASSIGN_OR_RETURN(const std::uint64_t all, CountAllReceipts(common, db));
-  if (all == 0 || (!common.has_select && exported.Contains({}))) return all;
-  std::uint64_t count = 0;
-  const auto add = [&](std::string_view stored_key) {
-    if (common.has_select && service::DatabaseOf(stored_key) != common.client.database) return;
-    const std::string key(common.has_select ? service::ClientKey(stored_key) : stored_key);
-    if (exported.Contains({key, key + '\0'})) ++count;
-  };
-  if (common.remote != nullptr) {
-    RETURN_IF_ERROR(VisitQueuesOfListedReceipts(*common.remote, add));
-  } else {
-    types::SnapshotRecords records(db.local());
-    RETURN_IF_ERROR(VisitQueuesOfStoredReceipts(records, add));
-  }
-  return count;
-}
-
-// Checks that an export omits no jobs. It cannot hold the open receipts of job queues, because a
-// load would then double every running job.
-//
-// Asks `consent` if a queue in `exported` has an open receipt. The range holds the keys of the
-// database that --select names, or else the stored keys of all databases.
-Status CheckNoReceipts(const Common& common, DatabaseUse& db, const service::KeyRange& exported,
-                       Consent& consent) {
-  const Result<std::uint64_t> count = CountExportedReceipts(common, db, exported);
-  if (!count.ok()) {
-    return consent.Ask("the open receipts, whose jobs are not exported, cannot be counted: " +
-                           count.error().message(),
-                       "use a backup", count.error().code());
-  }
-  if (*count == 0) return OkStatus();
-  return consent.Ask(
-      fmt::format("the jobs of {} are not exported", Counted(*count, "open receipt")),
-      "stop the workers and wait until BEACH.RECEIPTS LIST is empty, use a backup");
 }
 
 // ---- the command -------------------------------------------------------------------------------
@@ -444,13 +392,12 @@ Status ExportDatabase(const Common& common, int database, const service::KeyRang
     ASSIGN_OR_RETURN(own, Remote::Connect(selected));
     connection = own.get();
   }
-  Records it(std::make_unique<rdb_keys::RemoteScan>(*connection, options));
-  return exporter.AddAll(it, prefix);
+  return exporter.AddScanned(*connection, options, prefix);
 }
 
-// Returns the databases after 0 that an export must read. At a snapshot, these include the ones
-// that are empty by now.
-Result<std::vector<int>> OtherDatabases(Remote& server, bool has_snapshot) {
+// Returns the databases after 0 that an export must read. These include the ones without keys,
+// which may have had some at a snapshot, or may have open receipts.
+Result<std::vector<int>> OtherDatabases(Remote& server) {
   std::vector<int> databases;
   const Client::Words requests[] = {{"SELECT", "1"}, {"SELECT", "0"}};
   const std::vector<Answer> answers = server.Pipeline(requests);
@@ -460,12 +407,8 @@ Result<std::vector<int>> OtherDatabases(Remote& server, bool has_snapshot) {
     if (selected.error().code() == Code::kInvalidArgument &&
         selected.error().message().find("NOPERM") == std::string::npos)
       return databases;
-    return selected.error();
-  }
-  if (!has_snapshot) {
-    ASSIGN_OR_RETURN(databases, DatabasesWithKeys(server));
-    std::erase(databases, 0);
-    return databases;
+    return selected.error().WithContext(
+        "cannot list the databases (--select N exports only one): ");
   }
   for (int database = 1; database < service::kDatabases; ++database) databases.push_back(database);
   return databases;
@@ -482,9 +425,7 @@ Status ExportDatabases(const Common& common, int first, const service::KeyRange&
     ASSIGN_OR_RETURN(
         snapshot, ServerSnapshot::Take(*common.remote, first == 0 ? range : service::KeyRange()));
   }
-  ASSIGN_OR_RETURN(std::vector<int> databases,
-                   OtherDatabases(*common.remote, snapshot != nullptr)
-                       .WithContext("cannot list the databases (--select N exports only one): "));
+  ASSIGN_OR_RETURN(std::vector<int> databases, OtherDatabases(*common.remote));
   if (!is_sharded && snapshot == nullptr && !databases.empty()) {
     Say("beach",
         "note: this server reads each database at its own time; upgrade it, or use --format rdb, "
@@ -508,11 +449,16 @@ Status ExportContents(const Common& common, DatabaseUse& db, const IteratorOptio
   if (is_whole_server) {
     RETURN_IF_ERROR(ExportDatabases(common, is_reserved ? 1 : 0, RangeOfExport(options), exporter));
     if (is_whole) RETURN_IF_ERROR(ExportFunctions(*common.remote, exporter, consent));
+  } else if (common.remote != nullptr) {
+    RETURN_IF_ERROR(
+        exporter.AddScanned(*common.remote, {options.lower, options.upper, options.prefix}, ""));
   } else {
     // The scripts and functions sort after all keys, but they belong to no range of keys.
     Records it = db.Walk(options, ScanOrder::kForward,
                          is_whole || is_reserved ? ServerRecords::kScripts : ServerRecords::kNone);
-    RETURN_IF_ERROR(exporter.AddAll(it, ""));
+    ASSIGN_OR_RETURN(rdb_keys::OpenJobs all_jobs, rdb_keys::OpenJobs::Of(it.source()));
+    rdb_keys::OpenJobs jobs = all_jobs.Take(RangeOfExport(options));
+    RETURN_IF_ERROR(exporter.AddAll(it, jobs, ""));
   }
   if (is_whole) RETURN_IF_ERROR(ExportIndexes(common, db, exporter, consent));
   RETURN_IF_ERROR(exporter.Finish());
@@ -539,9 +485,8 @@ Outcome ExportAsRdb(const Common& common, const ExportArguments& arguments, Cons
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   ASSIGN_OR_RETURN(const bool is_sharded, NoteShardedSource(common));
   Consent consent(arguments.force);
-  Common whole = common;
-  whole.has_select = false;  // The file has all databases despite --select 0.
-  RETURN_IF_ERROR(CheckNoReceipts(whole, db, {}, consent));
+  ASSIGN_OR_RETURN(const std::vector<int> others,
+                   is_sharded ? OtherDatabases(*common.remote) : std::vector<int>());
   ExportOutput out(console);
   RETURN_IF_ERROR(out.OpenTemporary(arguments.file));
   RdbExportChecks checks(arguments.product, consent);
@@ -551,7 +496,7 @@ Outcome ExportAsRdb(const Common& common, const ExportArguments& arguments, Cons
       return out.closed() ? Error(Code::kIoError, "the pipe is closed") : out.Write(bytes);
     };
     ASSIGN_OR_RETURN(const std::uint64_t keys,
-                     is_sharded ? ExportShardsAsRdb(common, checks, sink, progress)
+                     is_sharded ? ExportShardsAsRdb(common, others, checks, sink, progress)
                                 : ExportRdb(common, db, checks, sink, progress));
     RETURN_IF_ERROR(out.Finish());
     return keys;
@@ -593,7 +538,6 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   options.lower = from;
   options.upper = to;
   options.prefix = prefix;
-  RETURN_IF_ERROR(CheckNoReceipts(common, db, RangeOfExport(options), consent));
   ExportOutput out(console);
   RETURN_IF_ERROR(out.Open(arguments.file));
   std::uint64_t records = 0;

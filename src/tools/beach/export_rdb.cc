@@ -72,6 +72,10 @@ Result<ReplicaLink> RequestServerSnapshot(const Common& common, rdb::Product pro
 // Copies the server's file to `sink`, and parses it on the way to count and check the keys.
 Result<std::uint64_t> ExportServerAsRdb(const Common& common, RdbExportChecks& checks,
                                         const rdb::ByteSink& sink, Progress& progress) {
+  // A server that is too old to list its open receipts also omits their jobs from the file.
+  const Status listed =
+      rdb_keys::RemoteScan(*common.remote, {"a", "a"}, rdb_keys::RemoteScan::Jobs::kList).status();
+  if (!listed.ok() && listed.error().code() == Code::kNotSupported) return listed.error();
   ASSIGN_OR_RETURN(ReplicaLink link, RequestServerSnapshot(common, checks.product()));
   std::string buffer(64u << 10, '\0');
   const auto source = [&]() -> Result<std::string_view> {
@@ -219,17 +223,14 @@ Status RdbExportChecks::AddReservedKey(std::string_view key) {
 }
 
 // SYNC gives the same file, but cannot tell its client why a scan has failed.
-Result<std::uint64_t> ExportShardsAsRdb(const Common& common, RdbExportChecks& checks,
-                                        const rdb::ByteSink& file, Progress& progress) {
+Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const std::vector<int>& others,
+                                        RdbExportChecks& checks, const rdb::ByteSink& file,
+                                        Progress& progress) {
   using Connection = std::unique_ptr<rdb_keys::ScanConnection>;
-  ASSIGN_OR_RETURN(std::vector<int> databases, DatabasesWithKeys(*common.remote));
   ASSIGN_OR_RETURN(const IndexDefinitions indexes, IndexesOfServer(*common.remote));
-  for (const IndexDefinition& index : indexes) {
-    databases.push_back(index.database);
-    RETURN_IF_ERROR(checks.AddIndex());
-  }
+  if (!indexes.empty()) RETURN_IF_ERROR(checks.AddIndex());
   const auto connect = [&](int database) -> Result<Connection> {
-    if (database != 0 && std::ranges::count(databases, database) == 0) return Connection();
+    if (database != 0 && std::ranges::count(others, database) == 0) return Connection();
     Common selected = common;
     selected.client.database = database;
     ASSIGN_OR_RETURN(Connection connection, Remote::Connect(selected));

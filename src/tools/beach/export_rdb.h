@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "beachdb/result.h"
 #include "rdb/format.h"
@@ -57,8 +58,9 @@ Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, RdbExport
                                 const rdb::ByteSink& file, Progress& progress);
 
 // Works like ExportRdb for a sharded cluster, which has no common snapshot. It scans the databases
-// one after another.
-Result<std::uint64_t> ExportShardsAsRdb(const Common& common, RdbExportChecks& checks,
-                                        const rdb::ByteSink& file, Progress& progress);
+// one after another: database 0, and then `others`.
+Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const std::vector<int>& others,
+                                        RdbExportChecks& checks, const rdb::ByteSink& file,
+                                        Progress& progress);
 
 }  // namespace beachdb::tools

@@ -61,9 +61,7 @@ void Records::SkipServerRecords() {
 }
 
 Result<types::Collection> Records::OpenCollection() const {
-  types::Records& records = local_ ? static_cast<types::Records&>(*snapshot_) : *remote_;
-  Result<types::Collection> collection =
-      types::Collection::Open(records, {key(), value(), expires_at_ms(), /*is_metadata=*/true});
+  Result<types::Collection> collection = types::Collection::Open(source(), record());
   if (!collection.ok()) return AboutCollection(key(), collection.error());
   return collection;
 }

@@ -49,6 +49,11 @@ class Records {
   // Returns the current collection, which is valid until Next. REQUIRES: is_collection().
   Result<types::Collection> OpenCollection() const;
   Status status() const;
+  // Returns the snapshot, or the remote scan. The bodies of collections are read from it.
+  types::Records& source() const {
+    return local_ ? static_cast<types::Records&>(*snapshot_) : *remote_;
+  }
+  types::Record record() const { return {key(), value(), expires_at_ms(), is_collection()}; }
 
  private:
   void Step() { order_ == ScanOrder::kForward ? local_->Next() : local_->Prev(); }

@@ -122,11 +122,6 @@ SHARDED_TEST(ShardOperatorTest, ReceiptsWithTheSameNumberAreToldApartByTheirQueu
   EXPECT_EQ(Ask(kOutsider, "BEACH.RECEIPTS DROP " + receipt), "1");
   EXPECT_EQ(Ask(FollowerOf(7), "BEACH.RECEIPTS DROP " + receipt), "0");
   EXPECT_THAT(Ask(2, "BEACH.RECEIPTS LIST"), AllOf(has(4, 1), has(4, 2), Not(has(7, 1))));
-
-  RespClient copier = Connect(kOutsider);
-  copier.SendBytes("REPLCONF capa eof rdb-only 1\r\nSYNC\r\n");
-  Pass(1000);
-  EXPECT_THAT(node(kOutsider).logged, HasSubstr("omits the jobs of 2 open receipts"));
 }
 
 // Follows the cursor of BEACH.RECEIPTS LIST to its end, and returns the queues of all pages. Each

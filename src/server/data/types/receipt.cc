@@ -82,16 +82,4 @@ Result<bool> HasReceiptCounter(Records& records) {
   return exists && DecodeLastReceipt(bytes).ok();
 }
 
-Result<std::uint64_t> CountReceipts(Records& records) {
-  std::uint64_t count = 0;
-  ASSIGN_OR_RETURN(const bool has_counter, HasReceiptCounter(records));
-  if (!has_counter) return count;
-  RETURN_IF_ERROR(records.ScanKeys(ReceiptKey(0, 0), kReceiptsEnd, ScanOrder::kForward,
-                                   [&count](const Record& /*receipt*/) {
-                                     ++count;
-                                     return true;
-                                   }));
-  return count;
-}
-
 }  // namespace beachdb::types

@@ -54,7 +54,5 @@ Result<Receipt> DecodeReceipt(std::string_view bytes);
 // Returns whether the counter exists. Without it, any keys in the range of receipts belong to a
 // program that embeds the library.
 Result<bool> HasReceiptCounter(Records& records);
-// Returns the number of receipts, including the foreign ones of a shard.
-Result<std::uint64_t> CountReceipts(Records& records);
 
 }  // namespace beachdb::types

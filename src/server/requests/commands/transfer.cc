@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "base/try.h"
+#include "commands/collections.h"
 #include "commands/hashes/hash_steps.h"
+#include "rdb_keys/open_jobs.h"
 #include "rdb_keys/stored_libraries.h"
 #include "service/errors.h"
 #include "service/scan_arguments.h"
@@ -40,6 +42,52 @@ Status ReplyBodyRecords(Call& call, const StoredSource& source, std::uint64_t id
   RETURN_IF_ERROR(at.status());
   call.reply.EncloseSince(mark, 2 * count);
   return OkStatus();
+}
+
+// Replies to `RECEIPTS part from` with alternating numbers and queues, and then the number at which
+// the next page starts, or 0. A server or a shard has only the part 0.
+Status ReplyPageOfReceipts(Call& call, const StoredSource& source, std::size_t i) {
+  constexpr std::uint64_t kWorkPerQueueByte = 32;  // This bounds the size of the reply.
+  if (!call.Is(i, "receipts")) return SyntaxError();
+  ASSIGN_OR_RETURN(const std::uint64_t part, IntegerAtLeast(call, i + 1, 0, "invalid part"));
+  ASSIGN_OR_RETURN(const std::uint64_t from,
+                   IntegerAtLeast(call, i + 2, 1, "invalid receipt number"));
+  if (part != 0) return Call::Replied(call.reply.Null());
+  const std::size_t mark = call.reply.Array(1).mark();
+  std::size_t listed = 0;
+  std::uint64_t work = 0, next = 0;
+  const auto visit = [&](std::uint64_t number, std::string_view queue, std::size_t bytes) {
+    if (work >= kSliceWork) {
+      next = number;
+      return false;
+    }
+    work += kEntryWork + bytes + kWorkPerQueueByte * queue.size();
+    if (!call.shard().Owns(queue) || !call.user().Check(Right::kRead, ClientKey(queue)).ok())
+      return true;
+    call.reply.Integer(static_cast<std::int64_t>(number)).Bytes(ClientKey(queue));
+    ++listed;
+    return true;
+  };
+  types::SnapshotRecords records(source.db, source.state);
+  RETURN_IF_ERROR(rdb_keys::VisitReceipts(
+      records,
+      {types::ReceiptKey(source.database, from), types::ReceiptKey(source.database + 1, 0)},
+      visit));
+  call.reply.Integer(static_cast<std::int64_t>(next)).EncloseSince(mark, 2 * listed + 1);
+  return OkStatus();
+}
+
+// Replies with the encoded receipt whose number is argument i, or null if `queue` has no such one.
+Status ReplyStoredReceipt(Call& call, const StoredSource& source, std::string_view queue,
+                          std::size_t i) {
+  ASSIGN_OR_RETURN(const std::uint64_t number,
+                   IntegerAtLeast(call, i, 1, "invalid receipt number"));
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool exists, types::SnapshotRecords(source.db, source.state)
+                                          .Get(types::ReceiptKey(source.database, number), bytes));
+  if (!exists) return Call::Replied(call.reply.Null());
+  ASSIGN_OR_RETURN(const types::Receipt receipt, types::DecodeReceipt(bytes));
+  return Call::Replied(receipt.queue == queue ? call.reply.Bytes(bytes) : call.reply.Null());
 }
 
 Status ReplyWhetherScriptsAreStored(Call& call) {
@@ -85,9 +133,11 @@ Status ReplyLibraryTexts(Call& call) {
 }  // namespace
 
 Status ReplyStoredRecords(Call& call, const StoredSource& source, std::size_t i) {
+  if (call.args.size() == i + 3) return ReplyPageOfReceipts(call, source, i);
   RETURN_IF_ERROR(call.user().Check(Right::kRead, call.args[i]));
   RETURN_IF_ERROR(CheckKey(source.database, call.args[i]));
   const std::string key = StoredKey(source.database, call.args[i]);
+  if (call.args.size() == i + 2) return ReplyStoredReceipt(call, source, key, i + 1);
   KeyLookup lookup{key};
   source.db.LookupKeys({&lookup, 1}, {.snapshot = &source.state});
   RETURN_IF_ERROR(lookup.status);
@@ -104,7 +154,7 @@ Status ReadStored(Call& call) {
   if (call.args.size() == 2 && call.Is(1, "scripts")) return ReplyWhetherScriptsAreStored(call);
   if (call.args.size() == 2 && call.Is(1, "libraries")) return ReplyLibraryTexts(call);
   if (call.args.size() == 2 && call.Is(1, "receipts")) return ReplyNumberOfReceipts(call);
-  if (call.args.size() != 3 && call.args.size() != 6) return SyntaxError();
+  if (call.args.size() < 3 || call.args.size() > 6) return SyntaxError();
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   std::unique_ptr<OpenScans::Scan> scan = call.pipeline.client.scans->TakeOut(number);
   if (scan == nullptr) return NoSuchScan();

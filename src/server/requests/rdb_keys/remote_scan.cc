@@ -12,16 +12,39 @@ Error MalformedPage() {
   return {Code::kIoError, "the server sent a scan page that is not a list of records"};
 }
 
+// Returns an error if a server that has refused to list its receipts has any.
+Status CheckNoReceipts(ScanConnection& connection, const Error& refusal) {
+  const Answer count = connection.Call({"BEACH.STORED", "RECEIPTS"});
+  // A server that does not know this request either has no receipts.
+  if (!count.status.ok() && count.status.error().code() != Code::kInvalidArgument)
+    return count.status;
+  if (count.integer.value_or(0) == 0) return OkStatus();
+  return Error(Code::kNotSupported,
+               "the jobs of open receipts cannot be read (" + refusal.message() +
+                   "): upgrade all nodes, or stop the workers until BEACH.RECEIPTS LIST is empty");
+}
+
 }  // namespace
 
-RemoteScan::RemoteScan(ScanConnection& connection, const ClientScanOptions& options)
-    : connection_(connection) {
+RemoteScan::RemoteScan(ScanConnection& connection, const ClientScanOptions& options, Jobs jobs)
+    : connection_(connection), jobs_([this](std::string_view queue, std::uint64_t number) {
+        return ReadReceipt(queue, number);
+      }) {
   Client::Words words = {"BEACH.OPEN", options.lower, options.upper, "PREFIX", options.prefix};
   if (options.reverse) words.emplace_back("REV");
   const Answer opened = connection.Call(words);
   status_ = opened.status;
   if (!opened.integer) return;
   id_ = std::to_string(*opened.integer);
+  if (jobs == Jobs::kList) {
+    status_ = ListReceipts();
+    if (!status_.ok() && status_.error().code() == Code::kInvalidArgument)
+      status_ = CheckNoReceipts(connection, status_.error());
+    service::KeyRange range = service::KeyRange::OfPrefix(options.prefix);
+    range.NarrowTo({std::string(options.lower), std::string(options.upper)});
+    jobs_ = jobs_.Take(range);
+    stays_open_ = !jobs_.empty();
+  }
   Fetch();
 }
 
@@ -38,6 +61,30 @@ Result<Answer> RemoteScan::AskOnce(const Client::Words& words) {
   return answer;
 }
 
+Status RemoteScan::ListReceipts() {
+  for (std::int64_t part = 0, from = 1;;) {
+    ASSIGN_OR_RETURN(const Answer answer, AskOnce({"BEACH.STORED", id_, "RECEIPTS",
+                                                   std::to_string(part), std::to_string(from)}));
+    if (answer.items.empty()) return OkStatus();
+    const std::vector<Answer>& words = answer.items[0].items;
+    if (words.size() % 2 == 0 || !words.back().integer) return MalformedPage();
+    for (std::size_t i = 0; i + 1 < words.size(); i += 2) {
+      if (!words[i].integer || !words[i + 1].bytes) return MalformedPage();
+      jobs_.Add(*words[i + 1].bytes, static_cast<std::uint64_t>(*words[i].integer));
+    }
+    from = *words.back().integer;
+    if (from > 0) continue;
+    ++part;
+    from = 1;
+  }
+}
+
+Result<std::string> RemoteScan::ReadReceipt(std::string_view queue, std::uint64_t number) {
+  ASSIGN_OR_RETURN(Answer answer, AskOnce({"BEACH.STORED", id_, queue, std::to_string(number)}));
+  if (!answer.bytes) return Error(Code::kIoError, "the server no longer has a listed receipt");
+  return *std::move(answer.bytes);
+}
+
 void RemoteScan::Next() {
   read_ahead_.clear();
   if (++at_ == page_.size()) Fetch();
@@ -46,7 +93,7 @@ void RemoteScan::Next() {
 void RemoteScan::Fetch() {
   page_.clear();
   at_ = 0;
-  while (page_.empty() && !id_.empty() && status_.ok()) {
+  while (page_.empty() && !is_at_end_ && status_.ok()) {
     Result<std::vector<Item>> page = ReadPage();
     if (page.ok()) {
       page_ = *std::move(page);
@@ -60,8 +107,11 @@ Result<std::vector<RemoteScan::Item>> RemoteScan::ReadPage() {
   constexpr std::size_t kPageRecordsMax = 8192;
   const std::string count = std::to_string(page_size_);
   page_size_ = std::min(4 * page_size_, kPageRecordsMax);
-  ASSIGN_OR_RETURN(Answer answer, AskOnce({"BEACH.NEXT", id_, count}));
-  if (answer.items.empty()) id_.clear();
+  Client::Words request = {"BEACH.NEXT", id_, count};
+  if (stays_open_) request.emplace_back("KEEP");
+  ASSIGN_OR_RETURN(Answer answer, AskOnce(request));
+  is_at_end_ = answer.items.empty();
+  if (is_at_end_ && !stays_open_) id_.clear();
   std::vector<Item> page;
   page.reserve(answer.items.size());
   for (Answer& record : answer.items) {
@@ -137,14 +187,6 @@ Status RemoteScan::Scan(std::string_view from, std::string_view to, ScanOrder or
     }
     next = records.back().key + '\0';
   }
-}
-
-Result<std::uint64_t> CountRemoteReceipts(ScanConnection& connection) {
-  const Answer count = connection.Call({"BEACH.STORED", "RECEIPTS"});
-  // A server that does not know the request has no receipts.
-  if (!count.status.ok() && count.status.error().code() != Code::kInvalidArgument)
-    return count.status.error();
-  return static_cast<std::uint64_t>(count.integer.value_or(0));
 }
 
 }  // namespace beachdb::rdb_keys

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "beachdb/client.h"
+#include "rdb_keys/open_jobs.h"
 #include "types/collection.h"
 #include "types/records.h"
 
@@ -25,15 +26,16 @@ class ScanConnection {
   virtual std::vector<Answer> Pipeline(std::span<const Client::Words> requests) = 0;
 };
 
-// Returns the number of open receipts in all databases of the server. No scan has their jobs.
-Result<std::uint64_t> CountRemoteReceipts(ScanConnection& connection);
-
 // As types::Records, the scan reads the body of its current record, and only forwards. These reads
 // return kConflict if the collection has expired since the scan reached it.
 class RemoteScan final : public types::Records {
  public:
-  // The connection must outlive the scan.
-  RemoteScan(ScanConnection& connection, const ClientScanOptions& options);
+  enum class Jobs : std::uint8_t { kIgnore, kList };
+
+  // The connection must outlive the scan. With Jobs::kList, the scan fails with kNotSupported if
+  // the server has open receipts, but is too old to list them.
+  RemoteScan(ScanConnection& connection, const ClientScanOptions& options,
+             Jobs jobs = Jobs::kIgnore);
   ~RemoteScan() override;
   RemoteScan(const RemoteScan&) = delete;
   RemoteScan& operator=(const RemoteScan&) = delete;
@@ -49,12 +51,14 @@ class RemoteScan final : public types::Records {
   bool Valid() const { return at_ < page_.size(); }
   void Next();
   const Item& item() const { return page_[at_]; }
-  Status status() const { return status_; }
-  // Returns the current collection, which is valid until Next. REQUIRES: item().is_metadata.
-  Result<types::Collection> OpenCollection() {
-    return types::Collection::Open(
-        *this, {item().key, item().value, item().expires_at_ms, /*is_metadata=*/true});
+  types::Record record() const {
+    return {item().key, item().value, item().expires_at_ms, item().is_metadata};
   }
+  Status status() const { return status_; }
+  // Returns the jobs that Jobs::kList has found in the range. They can be written after its end.
+  OpenJobs& jobs() { return jobs_; }
+  // Returns the current collection, which is valid until Next. REQUIRES: item().is_metadata.
+  Result<types::Collection> OpenCollection() { return types::Collection::Open(*this, record()); }
 
   Result<bool> Get(std::string_view key, std::string& value) override;
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
@@ -73,6 +77,9 @@ class RemoteScan final : public types::Records {
   static Error ReadOnly() { return {Code::kNotSupported, "a scan cannot be written"}; }
   // Sends a request without retries, because a new connection does not have the scan.
   Result<Answer> AskOnce(const Client::Words& words);
+  // Adds the receipts of all queues in the database to `jobs_`.
+  Status ListReceipts();
+  Result<std::string> ReadReceipt(std::string_view queue, std::uint64_t number);
   void Fetch();
   Result<std::vector<Item>> ReadPage();
   // Fills in the values of the metadata records in `page`, and removes the records that
@@ -83,6 +90,9 @@ class RemoteScan final : public types::Records {
 
   ScanConnection& connection_;
   std::string id_;  // empty once the server has closed the scan
+  OpenJobs jobs_;
+  bool stays_open_ = false;  // The last page does not close the scan.
+  bool is_at_end_ = false;
   std::size_t page_size_ = 64;
   std::vector<Item> page_;
   std::size_t at_ = 0;

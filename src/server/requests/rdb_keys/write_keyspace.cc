@@ -8,6 +8,7 @@
 
 #include "base/try.h"
 #include "rdb_keys/index_definition.h"
+#include "rdb_keys/open_jobs.h"
 #include "rdb_keys/stored_libraries.h"
 #include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
@@ -56,6 +57,38 @@ Result<std::uint16_t> VersionOfFile(types::Records& records, rdb::Product produc
   return version;
 }
 
+// Writes the keys of one logical database, and returns their number.
+Result<std::uint64_t> WriteDatabase(types::Records& records, int database, OpenJobs& all_jobs,
+                                    const std::function<Status(const types::Record&)>& on_key,
+                                    rdb::Writer& writer) {
+  std::uint64_t keys = 0;
+  // Redis refuses a file that selects a database beyond its `databases` setting, so an empty
+  // database is not selected.
+  const auto begin_key = [&] {
+    if (keys++ == 0) writer.SelectDatabase(static_cast<std::uint64_t>(database));
+  };
+  const OpenJobs::QueueWriter write_queue = [&](std::string_view key,
+                                                const types::Contents& queue) {
+    begin_key();
+    return WriteQueue(service::ClientKey(key), queue, writer);
+  };
+  for (const service::KeyRange& range : service::StoredRanges(database, {})) {
+    OpenJobs jobs = all_jobs.Take(range);
+    const auto write = [&](const types::Record& stored) -> Result<bool> {
+      ASSIGN_OR_RETURN(const bool is_written, jobs.WriteUpTo(records, stored, write_queue));
+      if (!is_written) {
+        begin_key();
+        RETURN_IF_ERROR(WriteKey(records, stored, service::ClientKey(stored.key), writer));
+      }
+      if (on_key) RETURN_IF_ERROR(on_key(stored));
+      return true;
+    };
+    RETURN_IF_ERROR(records.Scan(range.from, range.to, ScanOrder::kForward, write));
+    RETURN_IF_ERROR(jobs.WriteRest(write_queue));
+  }
+  return keys;
+}
+
 }  // namespace
 
 Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::Product product,
@@ -67,20 +100,12 @@ Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::Product produc
   RETURN_IF_ERROR(WriteLibraries(records, writer));
   ASSIGN_OR_RETURN(const IndexDefinitions indexes, ReadIndexDefinitions(records));
   WriteIndexDefinitions(indexes, writer);
+  ASSIGN_OR_RETURN(OpenJobs jobs, OpenJobs::Of(records));
   std::uint64_t keys = 0;
   for (int database = 0; database < service::kDatabases; ++database) {
-    const std::uint64_t keys_before = keys;
-    const auto write = [&](const types::Record& stored) -> Result<bool> {
-      // Redis refuses a file that selects a database beyond its `databases` setting, so an empty
-      // database is not selected.
-      if (keys == keys_before) writer.SelectDatabase(static_cast<std::uint64_t>(database));
-      RETURN_IF_ERROR(WriteKey(records, stored, service::ClientKey(stored.key), writer));
-      ++keys;
-      if (on_key) RETURN_IF_ERROR(on_key(stored));
-      return true;
-    };
-    for (const service::KeyRange& range : service::StoredRanges(database, {}))
-      RETURN_IF_ERROR(records.Scan(range.from, range.to, ScanOrder::kForward, write));
+    ASSIGN_OR_RETURN(const std::uint64_t written,
+                     WriteDatabase(records, database, jobs, on_key, writer));
+    keys += written;
   }
   RETURN_IF_ERROR(writer.FinishFile());
   return keys;

@@ -13,10 +13,10 @@
 namespace beachdb::rdb_keys {
 
 // Writes the file from `records`, usually a SnapshotRecords, and returns the number of keys. It has
-// the keys that clients of a server see, the libraries of functions and the definitions of indexes,
-// but no other records of the reserved key space (see service/keyspace.h). `on_key` is optional,
-// and receives the record of each key that was written. An error of `sink` or `on_key` stops the
-// function.
+// the keys that clients of a server see, the jobs of open receipts (see open_jobs.h), the libraries
+// of functions and the definitions of indexes, but no other records of the reserved key space (see
+// service/keyspace.h). `on_key` is optional, and receives the record of each stored key that was
+// written. An error of `sink` or `on_key` stops the function.
 Result<std::uint64_t> WriteKeyspace(
     types::Records& records, rdb::Product product, rdb::ByteSink sink,
     const std::function<Status(const types::Record&)>& on_key = nullptr);

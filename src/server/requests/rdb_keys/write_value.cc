@@ -14,6 +14,7 @@
 #include "types/stream/stream_group.h"
 #include "types/stream/stream_producers.h"
 #include "types/transfer/chunk.h"
+#include "types/transfer/row_numbers.h"
 
 namespace beachdb::rdb_keys {
 namespace {
@@ -300,6 +301,23 @@ Status WriteCollection(const types::Collection& collection, rdb::Writer& writer,
     }));
   }
   return elements.Finish();
+}
+
+Status WriteQueue(std::string_view name, const types::Contents& queue, rdb::Writer& writer) {
+  writer.StartKey(name, ValueTypeOf(queue.type),
+                  queue.expires_at_ms == 0 ? std::nullopt : std::optional(queue.expires_at_ms));
+  std::uint64_t count = 0;
+  RETURN_IF_ERROR(queue.visit([&](types::Row /*row*/) -> Result<bool> {
+    if (++count % 256 == 0) RETURN_IF_ERROR(writer.PollSink());
+    return true;
+  }));
+  writer.Length(count);
+  return queue.visit([&](types::Row row) -> Result<bool> {
+    writer.String(row[0]);
+    if (row.size() > 1) writer.Score(types::ParseRowScore(row[1]).value_or(0));
+    RETURN_IF_ERROR(writer.FlushIfFull());
+    return true;
+  });
 }
 
 Status WritePayload(const types::Collection& collection, rdb::ByteSink sink,

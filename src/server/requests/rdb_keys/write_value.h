@@ -11,6 +11,7 @@
 #include "types/collection.h"
 #include "types/hash/hash.h"
 #include "types/metadata.h"
+#include "types/transfer/contents.h"
 
 namespace beachdb::rdb_keys {
 
@@ -31,6 +32,9 @@ void StartCollection(const types::Collection& collection, std::string_view name,
 // on `clock` are omitted.
 Status WriteCollection(const types::Collection& collection, rdb::Writer& writer,
                        const types::FieldClock& clock = {});
+// Writes a whole key that is a list, a set or a sorted set. It visits the rows twice, because their
+// number precedes them.
+Status WriteQueue(std::string_view name, const types::Contents& queue, rdb::Writer& writer);
 // Writes the payload of DUMP, in the oldest version that loses nothing, but at least that of
 // Redis 5.
 Status WritePayload(const types::Collection& collection, rdb::ByteSink sink,

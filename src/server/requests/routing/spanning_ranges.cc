@@ -3,8 +3,10 @@
 // BEACH.RANGE reads each page from the present state of its shard. BEACH.OPEN holds a snapshot on
 // one replica of each shard, and keeps the position in the connection's OpenScans. It does so for a
 // whole database too, because that shard's replica may be on another node.
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/try.h"
 #include "protocol/words.h"
@@ -154,7 +156,8 @@ class NextOfShards final : public PagedCommand {
   NextOfShards(const SpanningContext& context, std::unique_ptr<TakenScan> taken, std::int64_t limit)
       : PagedCommand(context),
         taken_(std::move(taken)),
-        database_(std::to_string(taken_->scan().database)) {
+        database_(std::to_string(taken_->scan().database)),
+        keeps_scan_(ArgumentsOf(context).size() > 3) {
     const OpenScans::Scan& scan = taken_->scan();
     Plan plan{scan.rest, scan.order, {}, limit, OpenScans::PageBytesMax(service_.settings)};
     for (const ShardSnapshots::Part& part : scan.shards->parts) {
@@ -173,7 +176,7 @@ class NextOfShards final : public PagedCommand {
   void WriteItem(const Answer& item, protocol::Reply& reply) override { WriteScalars(item, reply); }
   Status Finish(protocol::Reply& /*reply*/, std::size_t /*mark*/, std::int64_t items,
                 const std::optional<KeyRange>& rest) override {
-    if (items == 0) return OkStatus();  // The empty page ends the scan.
+    if (items == 0 && !keeps_scan_) return OkStatus();  // The empty page ends the scan.
     OpenScans::Scan& scan = taken_->scan();
     scan.exhausted = !rest;
     if (rest) scan.rest = *rest;
@@ -184,6 +187,7 @@ class NextOfShards final : public PagedCommand {
 
   const std::unique_ptr<TakenScan> taken_;
   const std::string database_;
+  const bool keeps_scan_;
 };
 
 class CloseOnShards final : public SpanningCommand {
@@ -208,12 +212,14 @@ class CloseOnShards final : public SpanningCommand {
 // keeps the snapshots of the other shards alive.
 class StoredOnShard final : public CombiningCommand {
  public:
-  StoredOnShard(const SpanningContext& context, const OpenScans::Scan& scan)
+  // Sends `args` to the shard of `slot`. Without a slot, the reply is null.
+  StoredOnShard(const SpanningContext& context, const OpenScans::Scan& scan,
+                std::optional<cluster::Slot> slot, std::vector<std::string_view> args)
       : CombiningCommand(context),
-        args_(ArgumentsOf(context)),
+        args_(std::move(args)),
         snapshots_(scan.shards),
         database_(std::to_string(scan.database)),
-        slot_(context.view.layout.SlotOf(scan.database, args_[2])) {
+        slot_(slot) {
     const std::uint64_t now = service_.clock.MonotonicNanos();
     keeps_others_ = now - snapshots_->all_used_at > service_.settings.scan_timeout / 4;
     if (keeps_others_) snapshots_->all_used_at = now;
@@ -222,31 +228,32 @@ class StoredOnShard final : public CombiningCommand {
   std::optional<ShardRequest> RequestFor(const ShardRoute& shard) override {
     const ShardSnapshots::Part* const part = snapshots_->Find(shard.slots);
     if (part == nullptr) return std::nullopt;
-    if (!shard.slots.Contains(slot_)) {
+    if (!slot_ || !shard.slots.Contains(*slot_)) {
       if (!keeps_others_) return std::nullopt;
       return ShardRequest{{"beach.page", "keep", part->id}, part->node};
     }
     ShardRequest request{{"beach.page", "stored", part->id, database_}, part->node};
-    request.args.insert(request.args.end(), args_.begin() + 2, args_.end());
+    request.args.insert(request.args.end(), args_.begin(), args_.end());
     return request;
   }
 
  private:
   Status Add(const ShardReply& source, Answer answer) override {
-    if (source.slots.Contains(slot_)) answer_ = std::move(answer);
+    if (slot_ && source.slots.Contains(*slot_)) answer_ = std::move(answer);
     return OkStatus();
   }
   Result<bool> Combine(protocol::Reply& reply) override {
+    if (!slot_) answer_.emplace();
     if (!answer_) return InvalidArgument("the key lies outside the range of this scan");
     answer_->items.empty() ? WriteScalar(*answer_, reply)
                            : WriteScalars(answer_->items[0], reply.Array(1));
     return true;
   }
 
-  const Arguments args_;
+  const std::vector<std::string_view> args_;
   const std::shared_ptr<ShardSnapshots> snapshots_;
   const std::string database_;
-  const cluster::Slot slot_;
+  const std::optional<cluster::Slot> slot_;
   bool keeps_others_ = false;
   std::optional<Answer> answer_;
 };
@@ -267,9 +274,10 @@ NewSpanning NewSpanningOpen(const SpanningContext& context) {
 }
 
 NewSpanning NewSpanningNext(const SpanningContext& context) {
-  if (ArgumentsOf(context).size() > 3) return SyntaxError();  // KEEP serves only REUSE.
-  RETURN_IF_ERROR(ParseIntegerArgument(ArgumentsOf(context)[1]));
-  ASSIGN_OR_RETURN(const std::int64_t limit, ParsePageSize(ArgumentsOf(context)[2]));
+  const Arguments args = ArgumentsOf(context);
+  if (args.size() > 4 || (args.size() == 4 && !protocol::Is(args[3], "keep"))) return SyntaxError();
+  RETURN_IF_ERROR(ParseIntegerArgument(args[1]));
+  ASSIGN_OR_RETURN(const std::int64_t limit, ParsePageSize(args[2]));
   ASSIGN_OR_RETURN(std::unique_ptr<TakenScan> taken, TakenScan::Of(context));
   return MakeSpanning<NextOfShards>(context, std::move(taken), limit);
 }
@@ -286,9 +294,24 @@ NewSpanning NewSpanningStored(const SpanningContext& context) {
   // Every shard has all libraries, so the first one answers.
   if (args.size() == 2 && protocol::Is(args[1], "libraries"))
     return std::unique_ptr<SpanningCommand>();
-  if (args.size() != 3 && args.size() != 6) return SyntaxError();
+  if (args.size() < 3 || args.size() > 6) return SyntaxError();
+  std::optional<std::int64_t> part;
+  if (args.size() == 5) {
+    if (!protocol::Is(args[2], "receipts")) return SyntaxError();
+    ASSIGN_OR_RETURN(part, ParseIntegerArgument(args[3]));
+    if (*part < 0) return InvalidArgument("invalid part");
+  }
   ASSIGN_OR_RETURN(const std::unique_ptr<TakenScan> taken, TakenScan::Of(context));
-  NewSpanning stored = MakeSpanning<StoredOnShard>(context, taken->scan());
+  const OpenScans::Scan& scan = taken->scan();
+  std::vector<std::string_view> forwarded(args.begin() + 2, args.end());
+  std::optional<cluster::Slot> slot;
+  if (!part) {
+    slot = context.view.layout.SlotOf(scan.database, args[2]);
+  } else if (*part < std::ssize(scan.shards->parts)) {
+    slot = scan.shards->parts[static_cast<std::size_t>(*part)].slots.first;
+    forwarded[1] = "0";
+  }
+  NewSpanning stored = MakeSpanning<StoredOnShard>(context, scan, slot, std::move(forwarded));
   taken->PutBack(context.service.clock.MonotonicNanos());
   return stored;
 }

@@ -33,6 +33,8 @@ struct Contents {
 
 // Returns the contents of a key. The records and the views of `stored` must outlive the result.
 Result<Contents> ContentsOf(Records& records, const Record& stored);
+// Works like WriteChunks in chunk.h. REQUIRES: the contents are those of a collection.
+Status WriteChunks(const Contents& contents, const std::function<Status(const Chunk&)>& write);
 // Returns the contents without the fields that have expired at `now_ms`, or an absent key.
 Contents UnexpiredAt(const Contents& contents, std::uint64_t now_ms);
 // Returns the expiry time of a hash's field, and 0 for a row that has none.

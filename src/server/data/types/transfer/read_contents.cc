@@ -16,6 +16,7 @@
 #include "types/stream/stream_group.h"
 #include "types/stream/stream_producers.h"
 #include "types/transfer/chunk.h"
+#include "types/transfer/contents.h"
 #include "types/transfer/row_numbers.h"
 
 namespace beachdb::types {
@@ -144,15 +145,20 @@ Status VisitContents(const Collection& collection, const RowVisitor& visit) {
 }
 
 Status WriteChunks(const Collection& collection, const std::function<Status(const Chunk&)>& write) {
+  const auto visit_rows = [&](const RowVisitor& visit) { return VisitContents(collection, visit); };
+  return WriteChunks(Contents{.type = collection.metadata.type, .visit = visit_rows}, write);
+}
+
+Status WriteChunks(const Contents& contents, const std::function<Status(const Chunk&)>& write) {
   // A server adds a chunk in one command, so these limits keep that command short.
   constexpr std::size_t kRowsMax = 256;
   constexpr std::size_t kBytesMax = 64u << 10;
   std::string rows;
   std::size_t count = 0;
   std::uint64_t part = 0;
-  RETURN_IF_ERROR(VisitContents(collection, [&](Row row) -> Result<bool> {
+  RETURN_IF_ERROR(contents.visit([&](Row row) -> Result<bool> {
     if (count == kRowsMax || rows.size() >= kBytesMax) {
-      RETURN_IF_ERROR(write({collection.metadata.type, part++, /*more=*/true, rows}));
+      RETURN_IF_ERROR(write({contents.type, part++, /*more=*/true, rows}));
       rows.clear();
       count = 0;
     }
@@ -160,7 +166,7 @@ Status WriteChunks(const Collection& collection, const std::function<Status(cons
     ++count;
     return true;
   }));
-  return write({collection.metadata.type, part, /*more=*/false, rows});
+  return write({contents.type, part, /*more=*/false, rows});
 }
 
 }  // namespace beachdb::types

@@ -54,7 +54,7 @@ Status ReadPageOfShard(Call& call) {
   if (call.IsSubcommand("counts", 0, 0)) return ReplyKeyCounts(call);
   if (call.IsSubcommand("cursor", 1, 1)) return RecallCursor(call);
   if (call.IsSubcommand("records", 6, 7)) return ReadPageOfRecords(call);
-  if (call.IsSubcommand("stored", 3, 3) || call.IsSubcommand("stored", 6, 6)) {
+  if (call.IsSubcommand("stored", 3, 6)) {
     ASSIGN_OR_RETURN(const auto held, HeldSnapshotAt(call, 2));
     ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(3));
     return ReplyStoredRecords(call, {*held->db, held->state, database}, 4);

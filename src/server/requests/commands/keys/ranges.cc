@@ -330,7 +330,8 @@ std::span<const CommandRow> RangeCommands() {
         .cost = kRecordsCost,
         .flags = kDocReads}},
       {{.name = "beach.stored", .arity = -2, .route = kScan, .run = ReadStored},
-       {.syntax = "scan key [from to count] | SCRIPTS | LIBRARIES | RECEIPTS",
+       {.syntax = "scan key [from to count] | scan queue number | scan RECEIPTS part from | "
+                  "SCRIPTS | LIBRARIES | RECEIPTS",
         .summary = "Returns the stored records of a collection at the snapshot of an open scan.",
         .cost = kRecordsCost,
         .flags = kDocReads}},
