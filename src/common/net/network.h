@@ -49,11 +49,14 @@ class Stream {
   // The next three functions tell whether written bytes have arrived. By default, that is unknown.
   //
   // Returns an upper bound of the last written bytes that the peer's system has not acknowledged.
+  // On a system that does not tell, such as gVisor, bytes count as acknowledged once written.
   virtual std::uint64_t UnacknowledgedBytes() { return UINT64_MAX; }
   // Returns the time since the peer's system last sent a packet, or nullopt if the connection was
   // reset. REQUIRES: EndWriting has not been called.
   virtual std::optional<std::uint64_t> SilentNanos() { return std::nullopt; }
-  // Starts or stops keepalive probes, which keep SilentNanos low while the peer can be reached.
+  // Starts or stops keepalive probes, which keep SilentNanos low while the peer can be reached. On
+  // a system that does not report acknowledgements, SilentNanos is always 0, and the probes instead
+  // reset the connection once the peer has left them or a write unanswered for three seconds.
   virtual void ProbeEverySecond(bool /*on*/) {}
 
   virtual int descriptor() const = 0;

@@ -162,19 +162,15 @@ class PosixStream final : public Stream {
     constexpr std::size_t kSegmentBytesMax = 64u << 10;
     send_flags_ = bytes <= kSegmentBytesMax ? MSG_NOSIGNAL | MSG_EOR : MSG_NOSIGNAL;
   }
-  std::uint64_t UnacknowledgedBytes() override {
-    int bytes = 0;
-    return ::ioctl(fd_.get(), SIOCOUTQ, &bytes) == 0 ? static_cast<std::uint64_t>(bytes)
-                                                     : UINT64_MAX;
-  }
+  std::uint64_t UnacknowledgedBytes() override { return SendQueueBytes().value_or(0); }
   std::optional<std::uint64_t> SilentNanos() override {
-    tcp_info info{};
-    socklen_t size = sizeof info;
-    if (::getsockopt(fd_.get(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
-      if (info.tcpi_state == TCP_CLOSE) return std::nullopt;
-      return std::uint64_t{1'000'000} * std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv);
+    if (const std::optional<tcp_info> info = TcpInfo()) {
+      if (info->tcpi_state == TCP_CLOSE) return std::nullopt;
+      return std::uint64_t{1'000'000} *
+             std::min(info->tcpi_last_ack_recv, info->tcpi_last_data_recv);
     }
-    // The peer of a Unix socket can always be reached. It leaves an error if it discards bytes.
+    // The peer of a Unix socket can always be reached. Like a peer that resets a TCP connection, it
+    // leaves an error if it discards bytes.
     pollfd state{.fd = fd_.get()};
     if (::poll(&state, 1, 0) < 0 || (state.revents & POLLERR) != 0) return std::nullopt;
     return 0;
@@ -185,12 +181,28 @@ class PosixStream final : public Stream {
     TryOption(fd_.get(), IPPROTO_TCP, TCP_KEEPCNT, on ? kProbesMax : kLinuxProbes);
     TryOption(fd_.get(), IPPROTO_TCP, TCP_KEEPINTVL, on ? 1 : kLinuxIntervalSeconds);
     TryOption(fd_.get(), IPPROTO_TCP, TCP_KEEPIDLE, on ? 1 : kKeepAliveSeconds);
+    constexpr int kUnansweredMsMax = 3000;
+    if (!TcpInfo()) TryOption(fd_.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, on ? kUnansweredMsMax : 0);
   }
   int descriptor() const override { return fd_.get(); }
   std::string peer() const override { return AddressOf(fd_.get(), ::getpeername).ToString(); }
   std::string local() const override { return AddressOf(fd_.get(), ::getsockname).ToString(); }
 
  private:
+  std::optional<std::uint64_t> SendQueueBytes() const {
+    int bytes = 0;
+    if (::ioctl(fd_.get(), SIOCOUTQ, &bytes) != 0) return std::nullopt;
+    return bytes;
+  }
+  // Returns nullopt unless the system reports TCP's acknowledgements. gVisor refuses SIOCOUTQ, and
+  // accepts TCP_INFO without filling in its times.
+  std::optional<tcp_info> TcpInfo() const {
+    tcp_info info{};
+    socklen_t size = sizeof info;
+    if (!SendQueueBytes() || ::getsockopt(fd_.get(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+      return std::nullopt;
+    return info;
+  }
   static Result<std::size_t> Moved(const char* what, ssize_t bytes) {
     if (bytes >= 0) return static_cast<std::size_t>(bytes);
     if (errno == EAGAIN || errno == EINTR) return std::size_t{0};

@@ -1,13 +1,19 @@
 // Tests the options of real sockets.
 #include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 
+#include <cerrno>
+#include <cstdlib>
 #include <string>
 
 #include <gtest/gtest.h>
 
 #include "net/network.h"
+#include "tests/support/forbidden_calls.h"
 
 namespace beachdb::net {
 namespace {
@@ -26,7 +32,7 @@ TEST(PosixNetworkTest, AStreamExceedsItsLimitOfUnsentBytesByAtMostOneWrite) {
   EXPECT_GT(stream->UnacknowledgedBytes(), 0u);
 }
 
-TEST(PosixNetworkTest, AStreamTellsACleanCloseFromOneThatDiscardsBytes) {
+void ExpectToTellACleanCloseFromOneThatDiscardsBytes() {
   for (const bool reads : {true, false}) {
     const auto listener = *PosixNetwork().Listen({"127.0.0.1", 0});
     auto client = *PosixNetwork().Connect(listener->address(), 60'000'000'000);
@@ -50,6 +56,36 @@ TEST(PosixNetworkTest, AStreamTellsACleanCloseFromOneThatDiscardsBytes) {
     if (!reads) await(server->descriptor(), POLLERR);
     EXPECT_EQ(server->SilentNanos().has_value(), reads);
   }
+}
+
+TEST(PosixNetworkTest, AStreamTellsACleanCloseFromOneThatDiscardsBytes) {
+  ExpectToTellACleanCloseFromOneThatDiscardsBytes();
+}
+
+// Returns after how many milliseconds without an answer the kernel resets a connection that is or
+// was probed, or 0 if only TCP's usual limits apply.
+int UnansweredMsMax(bool is_probed) {
+  const auto listener = *PosixNetwork().Listen({"127.0.0.1", 0});
+  const auto stream = *PosixNetwork().Connect(listener->address(), 60'000'000'000);
+  stream->ProbeEverySecond(true);
+  stream->ProbeEverySecond(is_probed);
+  int ms = -1;
+  socklen_t size = sizeof ms;
+  EXPECT_EQ(::getsockopt(stream->descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, &size), 0);
+  return ms;
+}
+
+[[noreturn]] void CheckWithoutIoctl() {
+  EXPECT_TRUE(ForbidCalls({SYS_ioctl}, ENOPROTOOPT));
+  ExpectToTellACleanCloseFromOneThatDiscardsBytes();
+  EXPECT_EQ(UnansweredMsMax(true), 3000);
+  EXPECT_EQ(UnansweredMsMax(false), 0);
+  std::_Exit(testing::Test::HasFailure() ? 1 : 0);
+}
+
+TEST(PosixNetworkTest, WithoutReportsOfAcknowledgementsASilentPeerBreaksTheConnection) {
+  EXPECT_EQ(UnansweredMsMax(true), 0);
+  EXPECT_EXIT(CheckWithoutIoctl(), testing::ExitedWithCode(0), "");
 }
 
 }  // namespace
