@@ -128,6 +128,8 @@ class Connection {
   // True if the reactor has scheduled this connection to be served in the current event loop
   // iteration.
   bool scheduled = false;
+  // The time at which the reactor will call Sweep for a deadline of this connection.
+  std::uint64_t checked_at = service::kForever;
 
  private:
   enum class Phase : std::uint8_t { kOpen, kClosing, kLingering, kGone };

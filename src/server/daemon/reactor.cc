@@ -110,6 +110,7 @@ void Reactor::Run() {
     ServeObservers();
     ProcessInbox();
     DeliverSlice();
+    CheckDeadlines();
     if (loop_.now >= sweep_at_) Sweep();
     Serve();
     Flush();
@@ -120,7 +121,8 @@ void Reactor::Run() {
 std::span<const net::Poller::Ready> Reactor::Wait() {
   const bool is_idle = !has_work_ && broadcasts_.empty();
   if (gathering_.pause() > 0 && is_idle) service_.clock.SleepNanos(gathering_.pause());
-  const std::uint64_t due = std::min(sweep_at_, timer_at_);
+  const std::uint64_t due = std::min(
+      {sweep_at_, timer_at_, deadlines_.empty() ? service::kForever : deadlines_.top().first});
   const std::uint64_t nanos = std::min(
       {gathering_.timeout(), due - std::min(due, loop_.now), service_.tracking->NanosUntilDue()});
   const auto ready = poller_->Wait(FallAsleep(is_idle && nanos > 0) ? nanos : 0);
@@ -209,13 +211,32 @@ void Reactor::Sweep() {
   sweep_at_ =
       loop_.now + std::clamp(is_stopping ? 0 : timeout / 4, kSweepIntervalMin, service::kSecond);
   service_.metrics.rates.Add(service_.metrics.SampleAt(loop_.now));
+  service_.metrics.timeout_checks.Add(connections_.size());
   for (auto& [id, connection] : connections_) {
     if (connection.Sweep()) Schedule(id);
-    sweep_at_ = std::min(sweep_at_, connection.due());
+    AwaitDeadline(connection);
   }
   loop_.confirmer.Sweep();
   if (loop_.holds_pops) stop_delay_ = StopDelay();
   if (accepts_paused_) accepts_paused_ = !WatchListeners({.read = true}).ok();
+}
+
+void Reactor::AwaitDeadline(Connection& connection) {
+  const std::uint64_t due = connection.due();
+  if (due >= std::min(sweep_at_, connection.checked_at)) return;
+  connection.checked_at = due;
+  deadlines_.emplace(due, connection.id());
+}
+
+void Reactor::CheckDeadlines() {
+  for (; !deadlines_.empty() && deadlines_.top().first <= loop_.now; deadlines_.pop()) {
+    const auto [due, id] = deadlines_.top();
+    Connection* const connection = Schedule(id);  // Flush then awaits its next deadline.
+    if (connection == nullptr || connection->checked_at != due) continue;
+    connection->checked_at = service::kForever;
+    service_.metrics.timeout_checks.Add();
+    connection->Sweep();
+  }
 }
 
 std::uint64_t Reactor::StopDelay() const {
@@ -251,7 +272,7 @@ void Reactor::Flush() {
       for_next_iteration_.push_back(connection->id());
       has_work_ = true;
     }
-    sweep_at_ = std::min(sweep_at_, connection->due());
+    AwaitDeadline(*connection);
     if (!connection->gone()) continue;
     service_.metrics.connections.Subtract();
     connections_.erase(connection->id());

@@ -14,6 +14,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <queue>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -88,7 +89,12 @@ class Reactor {
   Status WatchListeners(net::Interest interest);
   void ProcessInbox() EXCLUDES(mu_);
   void DeliverSlice();
+  // Checks the timeouts of all connections. It runs about once a second.
   void Sweep();
+  // Makes CheckDeadlines visit the connection at its next deadline, unless a sweep comes first.
+  void AwaitDeadline(Connection& connection);
+  // Checks the timeouts of the connections whose deadlines have come.
+  void CheckDeadlines();
   std::uint64_t StopDelay() const;
   void ServeObservers() EXCLUDES(mu_);
   void Serve();
@@ -113,6 +119,10 @@ class Reactor {
   // True if a connection in for_next_iteration_ can run without waiting for a read barrier.
   bool has_work_ = false;
   std::uint64_t sweep_at_ = 0;
+  // The times and IDs of the connections that have a deadline before the next sweep. An entry is
+  // outdated if its time differs from Connection::checked_at.
+  using Deadline = std::pair<std::uint64_t, std::uint64_t>;
+  std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;
   std::function<std::uint64_t(std::uint64_t)> timer_;
   std::uint64_t timer_at_ = service::kForever;
   Inbox taken_inbox_;

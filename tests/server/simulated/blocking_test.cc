@@ -1,4 +1,6 @@
 // Tests how blocked clients combine with turns, failures, deadlines and closed connections.
+#include <vector>
+
 #include "tests/server/simulated/sim_server.h"
 
 namespace beachdb::server_test {
@@ -44,6 +46,21 @@ SIM_TEST(BlockingTest, AWaitIsNeitherLateNorSlowNorIdle) {
   Ask("RPUSH q x");
   EXPECT_EQ(forever.Read(), R"(["q" "x"])");
   EXPECT_EQ(Ask("SLOWLOG LEN"), "0");
+}
+
+SIM_TEST(BlockingTest, ATimeoutCostsTheSameBesideTenTimesTheConnections) {
+  constexpr std::uint64_t kTimeouts = 50;
+  RespClient worker = Connect();
+  std::vector<RespClient> others;
+  for (const std::size_t count : {20u, 200u}) {
+    while (others.size() < count) others.push_back(BlockedIn(*this, "BLPOP q 600"));
+    const std::uint64_t before = service().metrics.timeout_checks;
+    const std::uint64_t began = world.clock().MonotonicNanos();
+    for (std::uint64_t i = 0; i < kTimeouts; ++i) EXPECT_EQ(worker.Ask("BRPOP q 0.01"), "nil");
+    EXPECT_LT(world.clock().MonotonicNanos() - began, service::kSecond);
+    // Besides, each connection is checked once a second.
+    EXPECT_LE(service().metrics.timeout_checks - before, kTimeouts + count + 1) << count;
+  }
 }
 
 SIM_TEST(BlockingTest, AClosedOrKilledConnectionTakesNothing) {

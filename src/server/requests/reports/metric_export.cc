@@ -442,6 +442,9 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "read its messages too slowly.");
   add("clients_idle", "connections_idle_total", m.dropped_idle,
       "Number of connections that the server closed after idle-timeout.");
+  add("timeout_checks", "connection_timeout_checks_total", m.timeout_checks,
+      "Number of times that the server checked the timeouts of a connection. It checks each "
+      "connection once a second, and at its deadlines.");
   add("scans_timed_out", "scans_timed_out_total", m.scans_timed_out,
       "Number of open scans that the server closed after scan-timeout.");
   add("protocol_errors", "protocol_errors_total", m.protocol_errors,

@@ -185,14 +185,6 @@ struct Metrics {
   explicit Metrics(const CommandTable& command_table) : table(command_table) {}
 
   CommandMetrics& Of(const CommandSpec& spec) { return commands[table.IndexOf(spec)]; }
-  // Updates the number of changes that are not yet synced, after a batch of writes has committed.
-  void NoteCommitted(std::uint64_t changes, bool synced) {
-    if (synced) {
-      changes_since_sync = 0;
-    } else {
-      changes_since_sync.Add(changes);
-    }
-  }
   void Add(KeyReads reads) {
     if (reads.hits > 0) keyspace_hits.Add(reads.hits);
     if (reads.misses > 0) keyspace_misses.Add(reads.misses);
@@ -212,7 +204,7 @@ struct Metrics {
   RelaxedAtomic bytes_received, bytes_sent;
   InfoCounters info;
   RelaxedAtomic paused, dropped_stalled, dropped_idle, protocol_errors, logins_failed;
-  RelaxedAtomic deadlines_passed, too_large, scans_timed_out, reads_from_device;
+  RelaxedAtomic deadlines_passed, too_large, scans_timed_out, reads_from_device, timeout_checks;
   RelaxedAtomic keyspace_hits, keyspace_misses;
   // When the first certificate in the file of each option expires, in seconds since 1970. The value
   // is 0 if the option is not in use.
@@ -224,7 +216,9 @@ struct Metrics {
   StatsBaseline baseline;
   LastingTotals engine_totals, raft_totals;  // of the replicas of a sharded node (see node_stats.h)
   alignas(64) RelaxedAtomic turns;
-  RelaxedAtomic changes_since_sync, keys_expired_by_commands, bodies_swept;
+  // Counts the written records, for the save points. A node of a cluster counts their batches.
+  RelaxedAtomic changes;
+  RelaxedAtomic keys_expired_by_commands, bodies_swept;
   RelaxedAtomic writes_refused, writes_unknown, writes_deferred;
   RelaxedAtomic keys_evicted, writes_awaiting_eviction;
 };

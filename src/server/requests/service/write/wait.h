@@ -20,7 +20,7 @@ enum class WaitEnd : std::uint8_t {
 };
 
 // Returns when a wait of `ms` milliseconds ends, where 0 means never. The time is rounded up, so
-// that the timeouts of many connections share one sweep of the reactor.
+// that the timeouts of many connections share one wake-up of the reactor.
 inline std::uint64_t EndOfWait(std::uint64_t now, std::uint64_t ms) {
   constexpr std::uint64_t kResolution = 5 * kMillisecond;
   if (ms == 0 || ms > (kForever - now) / kMillisecond / 2) return kForever;
