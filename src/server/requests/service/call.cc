@@ -242,7 +242,7 @@ Status Call::Block(WaitFor wanted) {
       RETURN_IF_ERROR(Spend(keys * 4 * kEntryWork));
       RETURN_IF_ERROR(records().Hold(keys * Waiters::kBytesPerKey + wanted.memo.size()));
     }
-    if (shard().waiters.NoteRetry(wanted.retry_at_ms)) service.host.WakeTimer();
+    if (shard().waiters.NoteRetry(pipeline, wanted.retry_at_ms)) service.host.WakeTimer();
     wait.wanted = std::move(wanted);
     wait.has_begun = true;
   } else if (!command.spec->WaitMs(args)) {

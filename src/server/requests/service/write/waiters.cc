@@ -64,6 +64,7 @@ void Waiters::Park(const PipelineRef& pipeline) {
   Wait& wait = pipeline->wait;
   if (wait.order == 0) wait.order = ++last_order_;
   parked_.emplace(pipeline.get(), changes_);
+  AddRetry(*pipeline, wait.wanted.retry_at_ms);
   ForEachAwaitedKey(*pipeline, [&](std::string_view key) {
     MutexLock lock(queues_mu_);
     if (!IsAwaited(key)) awaited_keys_.Add();
@@ -78,6 +79,7 @@ void Waiters::Park(const PipelineRef& pipeline) {
 
 bool Waiters::Remove(const Pipeline& pipeline) {
   if (parked_.erase(&pipeline) == 0) return false;
+  retries_.erase({pipeline.wait.wanted.retry_at_ms, pipeline.wait.order});
   ForEachAwaitedKey(pipeline, [&](std::string_view key) {
     MutexLock lock(queues_mu_);
     if (queues_.erase({key, pipeline.wait.wanted.type, pipeline.wait.order}) > 0 && !IsAwaited(key))
@@ -143,23 +145,27 @@ void Waiters::NoteWrite(const Change& change) {
 
 void Waiters::NoteAllChanged() { MarkReady("", ""); }
 
-bool Waiters::NoteRetry(std::uint64_t at_ms) {
+void Waiters::AddRetry(const Pipeline& pipeline, std::uint64_t at_ms) {
+  if (at_ms != kForever) retries_.emplace(std::pair(at_ms, pipeline.wait.order), &pipeline);
+}
+
+bool Waiters::NoteRetry(const Pipeline& pipeline, std::uint64_t at_ms) {
+  if (parked_.contains(&pipeline)) {
+    retries_.erase({pipeline.wait.wanted.retry_at_ms, pipeline.wait.order});
+    AddRetry(pipeline, at_ms);
+  }
   if (at_ms >= next_retry_ms_) return false;
   next_retry_ms_ = at_ms;
   return true;
 }
 
 void Waiters::NoteTime(std::uint64_t now_ms) {
-  std::uint64_t next_ms = kForever;
-  for (const auto& [place, pipeline] : queues_) {
-    const std::uint64_t at_ms = pipeline->wait.wanted.retry_at_ms;
-    if (at_ms <= now_ms) {
-      MarkReady(std::get<0>(place), std::nullopt);
-    } else {
-      next_ms = std::min(next_ms, at_ms);
-    }
+  auto next = retries_.begin();
+  for (; next != retries_.end() && next->first.first <= now_ms; ++next) {
+    ForEachAwaitedKey(*next->second,
+                      [this](std::string_view key) { MarkReady(key, std::nullopt); });
   }
-  next_retry_ms_ = next_ms;
+  next_retry_ms_ = next != retries_.end() ? next->first.first : kForever;
 }
 
 PipelineRef Waiters::NextReady(WriteSet& writes) {

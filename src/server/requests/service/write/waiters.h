@@ -79,8 +79,9 @@ class Waiters {
   // Marks all queues as ready. The sequencer calls it when writes that waiters have seen are
   // undone.
   void NoteAllChanged();
-  // Notes WaitFor::retry_at_ms of a command that blocks. Returns whether next_retry_ms has changed.
-  bool NoteRetry(std::uint64_t at_ms);
+  // Notes a new WaitFor::retry_at_ms before it is stored in the pipeline's wait. Returns whether
+  // next_retry_ms has changed.
+  bool NoteRetry(const Pipeline& pipeline, std::uint64_t at_ms);
   // Returns a time before which no waiter wants to run again (see daemon/sweeper.h).
   std::uint64_t next_retry_ms() const { return next_retry_ms_; }
   // Marks the queues of the waiters that want to run again by `now_ms` as ready.
@@ -97,6 +98,7 @@ class Waiters {
   };
 
   void MarkReady(std::string_view from, std::optional<std::string_view> to);
+  void AddRetry(const Pipeline& pipeline, std::uint64_t at_ms);
   bool AwaitsStream(std::string_view key) const;
   bool IsAwaited(std::string_view key) const;
   bool IsRemovalAwaited(std::string_view key) const;
@@ -111,6 +113,8 @@ class Waiters {
   // after a transaction that writes all of them.
   std::unordered_map<const Pipeline*, std::uint64_t> parked_;
   std::uint64_t changes_ = 0;
+  // The waiters that have a WaitFor::retry_at_ms, by that time and their order.
+  std::map<std::pair<std::uint64_t, std::uint64_t>, const Pipeline*> retries_;
   std::deque<Ready> ready_;
   // The queues in ready_ of which no waiter has been returned yet.
   std::set<std::pair<std::string, types::Type>> untouched_;
