@@ -12,6 +12,7 @@
 #include "base/logger.h"
 #include "base/mutex.h"
 #include "service/jobs/job_options.h"
+#include "service/jobs/seen_workers.h"
 #include "service/status/relaxed_atomic.h"
 
 namespace beachdb::service {
@@ -79,6 +80,7 @@ class NodeJobs {
   // reports/metric_export.cc describes these counters of receipts.
   RelaxedAtomic open, written, confirmed, returned, omitted, late, failed_returns;
   ReturnsByQueue returns_by_queue;
+  SeenWorkers seen_workers;
 
  private:
   const Logger& logger_;
