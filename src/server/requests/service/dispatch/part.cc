@@ -126,9 +126,9 @@ bool Part::RunHere() {
   Service& service = context_->service;
   pipeline.timing.taken = pipeline.timing.run = service.clock.MonotonicNanos();
   // A command of the session may turn the replies off while it runs (CLIENT REPLY). The run must
-  // also see the replies if it treats refusals (see jobs/refusals.h).
+  // also see the replies of a connection with receipts (see jobs/refusals.h).
   const bool is_direct = is_own_ && pipeline.route == Route::kRead && !pipeline.client.silent &&
-                         context_->receipts == nullptr && !service.jobs.options.is_on();
+                         context_->receipts == nullptr;
   const Evaluator::Place place{.session = &context_->session, .bodies = &context_->loop.bodies};
   const bool ran = Evaluator(*pipeline.shard, place)
                        .RunSome(pipeline, is_direct ? context_->replies.tail() : pipeline.replies);

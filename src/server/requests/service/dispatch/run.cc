@@ -183,6 +183,7 @@ void Run::Collect() {
     if (first.is_own()) {
       is_abandoned_ = first.was_refused();
       if (is_abandoned_) from_ = first.from();
+      next_ = first.from();  // The part may have sent the replies of some reads itself.
       Answer(first.to(), first.replies());
     }
   }
@@ -201,21 +202,20 @@ void Run::Answer(std::size_t end, std::string& replies) {
   const std::size_t from = std::exchange(next_, end);
   if (!is_abandoned_) pipeline_->next = end;
   if (pipeline_->client.silent || context_.is_cut_off) replies.clear();
-  if (!context_.service.jobs.options.is_on() && context_.receipts == nullptr) {
-    // The option may be set before the client's pipeline has ended.
-    if (!only_reads_ && !ChangesSession(pipeline_->route)) context_.recent_writes.NoteUnsafeWrite();
-  } else {
-    const Refusals refusals =
-        TreatRefusals(context_.service, *pipeline_, from, end, context_.recent_writes, replies);
-    if (refusals.closes) context_.is_cut_off = context_.session.closing = true;
-    may_drop_jobs_ = may_drop_jobs_ || refusals.may_drop_jobs;
-    if (may_drop_jobs_ && context_.receipts != nullptr) context_.receipts->may_drop_jobs = true;
-  }
+  AnsweredCommands answered{*pipeline_, from, end, {}, context_.receipts != nullptr};
+  if (!is_abandoned_) answered.tickets = pipeline_->outcome.tickets;
+  const Refusals refusals =
+      TreatRefusals(context_.service, answered, context_.recent_writes, replies);
+  if (refusals.closes) context_.is_cut_off = context_.session.closing = true;
+  may_drop_jobs_ = may_drop_jobs_ || refusals.may_drop_jobs;
+  if (may_drop_jobs_ && context_.receipts != nullptr) context_.receipts->may_drop_jobs = true;
   if (!replies.empty()) context_.replies.Take(replies);
 }
 
 void Run::ReportTickets() {
   std::vector<ReceiptTicket>& tickets = pipeline_->outcome.tickets;
+  for (const ReceiptTicket& ticket : tickets)
+    context_.service.jobs.seen_workers.NoteJob(ticket.queue);
   if (may_drop_jobs_ || context_.session.closing) return tickets.clear();
   if (router_ != nullptr && router_->holds_replies()) return;
   if (context_.receipts == nullptr) context_.receipts = std::make_unique<ReceiptNews>();

@@ -72,6 +72,12 @@ class NodeJobs {
   // Counts a receipt that could not be written, and logs it at most once a minute.
   void NoteOmitted(std::string_view client_key, const Error& why, std::uint64_t now);
 
+  // Returns whether the engine key is known as a job queue without a look at its elements.
+  bool IsQueue(std::string_view stored_key) const {
+    return seen_workers.HasQueue(stored_key) ||
+           options.Get()->queues.Matches(ClientKey(stored_key));
+  }
+
   // These options follow the root (see StoredOptions). They decide how this node treats its
   // connections. Shard::job_options decides which commands get receipts.
   SharedJobOptions options;

@@ -1,4 +1,4 @@
-// Treats the replies TRYAGAIN and UNKNOWN on a server with job queues.
+// Treats the replies TRYAGAIN and UNKNOWN in a database with job queues.
 //
 // The workers of Celery and RQ exit on an error that they do not know. RESP clients therefore get
 // the two signals that Redis has for these cases. TRYAGAIN gets the prefix LOADING, which libraries
@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 #include <string>
 
 #include "service/jobs/repeats.h"
@@ -19,6 +20,15 @@ namespace beachdb::service {
 
 struct Service;
 
+// The commands of a pipeline from index `from` up to `end`, whose replies are about to be sent.
+struct AnsweredCommands {
+  const Pipeline& pipeline;
+  std::size_t from;
+  std::size_t end;
+  std::span<const ReceiptTicket> tickets;  // They include the tickets of these commands.
+  bool has_had_receipts;                   // true if the connection has had a ticket
+};
+
 struct Refusals {
   // A worker may drop its job after these replies. A lack of space counts only for a push, which
   // may pass the job on. Jobs that kept returning could never drain a full disk.
@@ -26,10 +36,9 @@ struct Refusals {
   bool closes = false;  // A signal was given, so no further reply may follow these.
 };
 
-// Finds the refusals in `replies`, which answer the pipeline's commands from index `from` up to
-// `end`. It notes them in Service::jobs, and the other writes in `recent`. If job-queues is set, it
-// turns the refusals into signals where that is safe.
-Refusals TreatRefusals(Service& service, const Pipeline& pipeline, std::size_t from,
-                       std::size_t end, RecentWrites& recent, std::string& replies);
+// Finds the refusals in `replies`, and turns them into signals where that is safe. It notes them in
+// Service::jobs, and the other writes in `recent`.
+Refusals TreatRefusals(Service& service, const AnsweredCommands& answered, RecentWrites& recent,
+                       std::string& replies);
 
 }  // namespace beachdb::service

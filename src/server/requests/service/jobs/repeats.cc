@@ -3,7 +3,6 @@
 #include <string_view>
 
 #include "protocol/words.h"
-#include "service/jobs/job_options.h"
 #include "service/keyspace.h"
 #include "service/pipeline.h"
 
@@ -11,12 +10,12 @@ namespace beachdb::service {
 namespace {
 
 // The keys and channels of a library, and the commands with which it writes to them. The libraries
-// repeat these commands after a lost connection to Redis too. Celery's names may have a prefix.
-struct LibraryRecord {
+// repeat these commands after a lost connection to Redis too. All names may have a prefix.
+struct RepeatedRecord {
   std::string_view pattern;
   std::string_view commands;  // Each name has a space on both sides. An empty list has all.
 };
-constexpr LibraryRecord kLibraryRecords[] = {
+constexpr RepeatedRecord kRepeatedRecords[] = {
     {"*unacked", " hset hdel "},
     {"*unacked_index", " zadd zrem "},
     {"*unacked_mutex", " set evalsha "},
@@ -25,8 +24,12 @@ constexpr LibraryRecord kLibraryRecords[] = {
     {"*celeryev*", ""},
     {"*celery.pidbox*", ""},
     {"rq:*",
-     " set setex del expire persist hset hsetnx hdel hincrby hincrbyfloat sadd srem zadd zrem"
-     " zremrangebyscore lrem lmove blmove xadd publish "}};
+     " set setex del expire persist hset hsetnx hdel sadd srem zadd zrem zremrangebyscore "},
+    {"rq:queue:*", " lrem lmove blmove "},
+    {"rq:worker:*", " hincrby hincrbyfloat "},
+    {"rq:results:*", " xadd "},
+    {"rq:scheduler-lock:*", " evalsha "},
+    {"*resque:worker*", " set del hset hdel sadd srem "}};
 
 bool ListsCommand(std::string_view commands, std::string_view name) {
   for (std::size_t at = commands.find(name); at != std::string_view::npos;
@@ -36,38 +39,78 @@ bool ListsCommand(std::string_view commands, std::string_view name) {
   return false;
 }
 
-bool WritesLibraryRecord(const CommandSpec& spec, std::string_view key_or_channel) {
-  return std::ranges::any_of(kLibraryRecords, [&](const LibraryRecord& record) {
+// Most writes come here, so this test must be much quicker than the patterns above.
+bool IsNameOfLibrary(std::string_view name) {
+  const auto has = [name](std::string_view part) { return name.find(part) != name.npos; };
+  return name.starts_with("rq:") || name.ends_with("unacked") || name.ends_with("unacked_index") ||
+         name.ends_with("unacked_mutex") || has("celery") || has("_kombu.") || has(":rq:") ||
+         has("resque:");
+}
+
+bool IsRepeatedRecord(const CommandSpec& spec, std::string_view name) {
+  if (!IsNameOfLibrary(name)) return false;
+  if (const std::size_t at = name.find(":rq:"); at != name.npos && !name.starts_with("rq:"))
+    name.remove_prefix(at + 1);
+  return std::ranges::any_of(kRepeatedRecords, [&](const RepeatedRecord& record) {
     return (record.commands.empty() || ListsCommand(record.commands, spec.name)) &&
-           protocol::GlobMatches(record.pattern, key_or_channel);
+           protocol::GlobMatches(record.pattern, name);
   });
 }
 
-bool IsMove(const CommandSpec& spec) {
-  return spec.name.ends_with("lmove") || spec.name.ends_with("poplpush");
+// Returns whether `holds` is true for a key of the command, or for the channel of PUBLISH.
+bool HasName(const Pipeline& pipeline, const Command& command, const auto& holds) {
+  if (command.spec == nullptr) return false;
+  const Arguments args = pipeline.ArgsOf(command);
+  if (command.spec->name == "publish") return holds(args[1]);
+  const KeyIndexes keys = command.spec->KeysOf(args);
+  for (std::size_t key = keys.Front(); key != 0; key = keys.After(key)) {
+    if (holds(ClientKey(args[key]))) return true;
+  }
+  return false;
+}
+
+// Works like HasName, for all commands of a transaction.
+bool HasNameAt(const Pipeline& pipeline, std::size_t index, const auto& holds) {
+  for (std::size_t i = index; i < pipeline.After(index); ++i) {
+    if (HasName(pipeline, pipeline.commands()[i], holds)) return true;
+  }
+  return false;
+}
+
+bool WritesOnlyRecords(const Pipeline& pipeline, const Command& command) {
+  const auto is_any = [](std::string_view /*name*/) { return true; };
+  const auto is_other = [&](std::string_view name) {
+    return !IsRepeatedRecord(*command.spec, name);
+  };
+  return !HasName(pipeline, command, is_other) && HasName(pipeline, command, is_any);
 }
 
 }  // namespace
 
-bool IsSafeToRepeat(const Pipeline& pipeline, std::size_t index, const JobQueues& queues) {
+bool NamesPriorityLists(const Pipeline& pipeline, std::size_t index) {
+  int lists = 0;  // One binary key may have such an ending by chance.
+  return HasNameAt(pipeline, index, [&lists](std::string_view name) {
+    return name.size() > 3 && name.substr(name.size() - 3, 2) == "\x06\x16" && name.back() >= '1' &&
+           name.back() <= '9' && ++lists == 3;
+  });
+}
+
+bool NamesJobLibrary(const Pipeline& pipeline, std::size_t index) {
+  return HasNameAt(pipeline, index, IsNameOfLibrary) || NamesPriorityLists(pipeline, index);
+}
+
+bool IsSafeToRepeat(const Pipeline& pipeline, std::size_t index) {
+  const bool is_watched = pipeline.commands()[index].watch != nullptr;
   for (std::size_t i = index; i < pipeline.After(index); ++i) {
-    const CommandSpec* const spec = pipeline.commands()[i].spec;
+    const Command& command = pipeline.commands()[i];
+    const CommandSpec* const spec = command.spec;
     if (spec == nullptr || spec->is(Special::kExec) || spec->name == "script") continue;
     if (spec->route == Route::kMaintenance) return false;
-    if (!spec->writes()) continue;
-    const Arguments args = pipeline.ArgsOf(pipeline.commands()[i]);
-    if (spec->name == "publish" && WritesLibraryRecord(*spec, args[1])) continue;
-    const KeyIndexes keys = spec->KeysOf(args);
-    if (keys.count() == 0) return false;
-    const bool gets_receipt = spec->has(kPops) && i == index && !IsMove(*spec);
-    // Celery puts a job back in a transaction after WATCH, which no client repeats unchanged.
-    const bool is_guarded_push =
-        spec->has(kPushes) && i > index && pipeline.commands()[index].watch != nullptr;
-    for (std::size_t key = keys.Front(); key != 0; key = keys.After(key)) {
-      const std::string_view name = ClientKey(args[key]);
-      if ((gets_receipt || is_guarded_push) && queues.Matches(name)) continue;
-      if (!WritesLibraryRecord(*spec, name)) return false;
-    }
+    if (!spec->writes() || WritesOnlyRecords(pipeline, command)) continue;
+    // Celery and RQ push a job in a transaction after WATCH, which no client repeats unchanged.
+    // Celery also renews the TTLs of a queue's lists in a transaction.
+    const bool is_harmless = (is_watched && spec->has(kPushes)) || spec->name == "pexpire";
+    if (!is_harmless || i == index || !NamesJobLibrary(pipeline, index)) return false;
   }
   return true;
 }

@@ -12,13 +12,17 @@
 
 namespace beachdb::service {
 
-class JobQueues;
 class Pipeline;
 
-// Returns whether the pipeline's command `index`, which may be a transaction, is safe to repeat
-// after it was applied. That holds for reads, for pops whose receipts return their jobs, and for
-// the records that Celery and RQ keep about their jobs and workers.
-bool IsSafeToRepeat(const Pipeline& pipeline, std::size_t index, const JobQueues& queues);
+// The next three functions judge the pipeline's command `index`, which may be a transaction.
+//
+// Returns whether it has the lists that Celery keeps for the priorities of a queue.
+bool NamesPriorityLists(const Pipeline& pipeline, std::size_t index);
+// Returns whether it has a key or a channel of Celery, RQ or Resque.
+bool NamesJobLibrary(const Pipeline& pipeline, std::size_t index);
+// Returns whether it is safe to repeat after it was applied, whatever its reply was. That holds for
+// reads, and for the records that those libraries keep about their jobs and workers.
+bool IsSafeToRepeat(const Pipeline& pipeline, std::size_t index);
 
 // Tracks whether a connection's present pipeline may contain a write that is not safe to repeat.
 // TCP splits a pipeline anywhere, so the server cannot see where it began. A client sends it

@@ -10,12 +10,13 @@
 #include <string_view>
 
 #include "base/hash.h"
+#include "service/keyspace.h"
 
 namespace beachdb::service {
 
 class SeenWorkers {
  public:
-  // Notes that a client has taken a job in the database, or has used a key of a job library there.
+  // Notes that a client has used a key of a job library in the database.
   void NoteDatabase(int database) {
     if (!HasDatabase(database)) databases_.fetch_or(1ULL << database, std::memory_order_relaxed);
   }
@@ -24,7 +25,8 @@ class SeenWorkers {
   }
 
   // Notes the engine key from which a client has taken a job. This may displace another queue.
-  void NoteQueue(std::string_view stored_key) {
+  void NoteJob(std::string_view stored_key) {
+    NoteDatabase(DatabaseOf(stored_key));
     const std::uint64_t hash = Hash64(stored_key);
     std::atomic<std::uint64_t>& slot = queues_.at(hash % queues_.size());
     if (slot.load(std::memory_order_relaxed) != hash) slot.store(hash, std::memory_order_relaxed);
