@@ -309,11 +309,14 @@ bool Connection::NoteRequestOfWorker() {
   const bool asks_for_job =
       receipts_ && receipts_->OnRequest(*spec, args, session_.database(), unparsed());
   const std::size_t key = spec->KeysOf(args).Front();
-  const bool pops = spec->has(service::kPops) ||
-                    (spec->has(service::kScripting) && loop_.now >= loop_.holds_scripts_at &&
-                     key != 0 && service_.jobs.options.Get()->queues.Matches(args[key]));
+  const bool pops =
+      spec->has(service::kPops) ||
+      (spec->has(service::kScripting) && loop_.now >= loop_.holds_scripts_at && key != 0 &&
+       service_.jobs.IsQueue(service::StoredKey(session_.database(), args[key])));
   // A stop must not hold another request of a worker, which may need it to start its job.
   bool holds = loop_.holds_pops && (asks_for_job || (pops && !has_receipts()));
+  // The hold ends with a close, after which a client sends the writes of its pipeline again.
+  if (requests_of_input_ > 0 && !dispatcher_.may_repeat_writes()) holds = false;
   // A client that never lets its requests confirm must not fill the memory with tickets.
   if (has_receipts() && !input_ended_ && (pops || spec->has(service::kScripting)))
     holds = holds || receipts_->memory_usage() > Window();
@@ -379,8 +382,8 @@ bool Connection::Flush(net::Poller& poller) {
     Consume(in_, parsed_ = in_.size());
     if (unsent() == 0 && !has_pending() && !(receipts_ && receipts_->awaits_reset())) {
       receipts_.reset();
-      stream_->EndWriting();
-      phase_ = Phase::kLingering;
+      if (!session_.awaits_final_save) stream_->EndWriting();
+      phase_ = session_.awaits_final_save ? Phase::kGone : Phase::kLingering;
       sent_at_ = lingering_since_ = loop_.now;
     }
   }

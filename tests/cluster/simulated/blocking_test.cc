@@ -85,7 +85,8 @@ CLUSTER_TEST(ClusterBlockingTest, AStoppingFollowerOrLeaderLetsItsWorkerRecordTh
     EXPECT_EQ(worker.Ask("BLPOP q 1"), R"(["q" "x"])");
     auto restart = Spawn([&] { Restart(i); });
     Pass(300);
-    EXPECT_EQ(worker.Ask("SET recorded x\nBLPOP q 1"), "OK, (closed)");
+    EXPECT_EQ(worker.Ask("SET recorded x"), "OK");
+    EXPECT_EQ(worker.Ask("BLPOP q 1"), RespClient::kClosed);
     restart.reset();
     AwaitVoters(3);
   }

@@ -19,7 +19,8 @@ SIM_TEST(GracefulStopTest, AWorkerRecordsItsJobOnAnyConnectionAndGetsNoFurtherJo
   const auto stop = BeginGracefulStop(*this);
   Pass(300);
   EXPECT_EQ(Ask("MULTI\nSADD unacked a\nEXEC"), "OK, QUEUED, [1]");
-  EXPECT_EQ(worker.Ask("INCR done\nBLPOP jobs 1"), "1, (closed)");
+  EXPECT_EQ(worker.Ask("INCR done"), "1");
+  EXPECT_EQ(worker.Ask("BLPOP jobs 1"), RespClient::kClosed);
   EXPECT_LT(world.clock().MonotonicNanos() - began, 500 * service::kMillisecond)
       << "the stop continues once the worker has asked again";
   world.scheduler().Join(stop);
@@ -49,6 +50,16 @@ SIM_TEST(GracefulStopTest, NoKindOfPopTakesAnElementWhileASilentWorkerDelaysTheS
   world.scheduler().Join(stop);
   CutPower();
   EXPECT_EQ(Ask("EXISTS l z s"), "3");
+}
+
+SIM_TEST(GracefulStopTest, AHeldPopNeverCallsAFullListEmptyAndMakesNoClientRepeatAWrite) {
+  RespClient silent = Connect();
+  EXPECT_EQ(silent.Ask("RPUSH l a b c\nLPOP l"), R"(3, "a")");
+  const auto stop = BeginGracefulStop(*this);
+  Pass(50);
+  EXPECT_EQ(Ask("LLEN l\nBLPOP l 0.1"), "2, (closed)");
+  EXPECT_EQ(Ask("INCR n\nLPOP l"), R"(1, "b")");
+  world.scheduler().Join(stop);
 }
 
 SIM_TEST(GracefulStopTest, ABlockingPopBehindASlowTurnTakesNothing) {

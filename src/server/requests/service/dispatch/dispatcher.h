@@ -56,6 +56,8 @@ class Dispatcher {
   void OnPeerLost();
   // Notes a time in which the client had all its replies, and had begun no further request.
   void NoteSilence(std::uint64_t nanos) { context_.recent_writes.NoteSilence(nanos); }
+  // Returns whether the client could send its present pipeline again without harm.
+  bool may_repeat_writes() const { return context_.recent_writes.are_safe_to_repeat(); }
 
   std::size_t runs() const { return runs_.size(); }
   bool has_ordered_run() const { return !runs_.empty() && !runs_.back().is_unordered(); }
