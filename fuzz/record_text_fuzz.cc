@@ -2,10 +2,12 @@
 // survives being formatted and parsed again.
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "base/base64.h"
 #include "base/check.h"
+#include "base/utf8.h"
 #include "text/encodings.h"
 #include "text/record_text.h"
 
@@ -32,9 +34,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (record->expires_at) continue;  // TSV cannot express a TTL
     CHECK(Same(ParseTsvLine(beachdb::ToTsvLine(record->key, record->value)), *record));
   }
-  // Each record has exactly one TSV form, so formatting must reproduce the input.
+  // Apart from hex escapes, each record has one TSV form, so formatting must reproduce the input.
   if (const auto record = ParseTsvLine(line); record.ok()) {
-    CHECK(beachdb::ToTsvLine(record->key, record->value) == line);
+    const std::string again = beachdb::ToTsvLine(record->key, record->value);
+    CHECK(beachdb::IsUtf8(again));
+    CHECK(again == line || again.find("\\x") != std::string::npos ||
+          line.find("\\x") != std::string_view::npos);
   }
   if (const auto bytes = beachdb::Base64Decode(line)) {
     CHECK(beachdb::Base64Encode(*bytes) == line);

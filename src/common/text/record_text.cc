@@ -1,6 +1,7 @@
 #include "text/record_text.h"
 
 #include <algorithm>
+#include <cctype>
 #include <cmath>
 #include <optional>
 #include <utility>
@@ -13,6 +14,8 @@
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utf8.h"
+#include "text/encodings.h"
 
 namespace beachdb {
 namespace {
@@ -160,12 +163,34 @@ bool NestsTooDeep(std::string_view line) {
   return false;
 }
 
+void AppendHexEscape(char byte, std::string& text) {
+  text += "\\x";
+  text += HexEncode({&byte, 1});
+}
+
+// Returns the byte that `text` names if it starts with xHH. A letter or digit never needs an
+// escape, so a path such as bin\x64 does not count as one.
+std::optional<char> HexEscapedByte(std::string_view text) {
+  if (text.size() < 3 || text[0] != 'x') return std::nullopt;
+  const std::optional<std::string> byte = HexDecode(text.substr(1, 2));
+  if (!byte) return std::nullopt;
+  const auto code = static_cast<unsigned char>(byte->front());
+  return code < 0x80 && std::isalnum(code) != 0 ? std::nullopt : std::optional(byte->front());
+}
+
+std::string TsvField(std::string_view bytes) {
+  std::string field = TsvEscape(bytes);
+  if (IsWindowsPath(field)) field.replace(1, 1, "\\x3a");
+  return field;
+}
+
 }  // namespace
 
 std::string TsvEscape(std::string_view bytes) {
   std::string text;
   text.reserve(bytes.size());
-  for (const char c : bytes) {
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    const char c = bytes[i];
     switch (c) {
       case '\t':
         text += "\\t";
@@ -180,7 +205,14 @@ std::string TsvEscape(std::string_view bytes) {
         text += "\\\\";
         break;
       default:
-        text.push_back(c);
+        if (c != 0 && static_cast<unsigned char>(c) < 0x80) {
+          text.push_back(c);
+        } else if (const std::size_t length = Utf8Length(bytes.substr(i)); length > 1) {
+          text += bytes.substr(i, length);
+          i += length - 1;
+        } else {
+          AppendHexEscape(c, text);
+        }
     }
   }
   return text;
@@ -198,6 +230,11 @@ Result<std::string> TsvUnescape(std::string_view text) {
     constexpr std::string_view kNames = "tnr\\";
     constexpr std::string_view kMeanings = "\t\n\r\\";
     ++i;
+    if (const std::optional<char> byte = HexEscapedByte(text.substr(i))) {
+      bytes.push_back(*byte);
+      i += 2;
+      continue;
+    }
     const std::size_t which = i < text.size() ? kNames.find(text[i]) : std::string_view::npos;
     if (which == std::string_view::npos) {
       return Expected("\\t, \\n, \\r or \\\\ after a backslash",
@@ -208,8 +245,19 @@ Result<std::string> TsvUnescape(std::string_view text) {
   return bytes;
 }
 
+bool IsQuotedField(std::string_view field) {
+  return field.size() >= 2 && field.starts_with('"') && field.ends_with('"');
+}
+
+bool IsWindowsPath(std::string_view field) {
+  return field.size() >= 4 && field[0] >= 'C' && field[0] <= 'H' && field.substr(1, 2) == ":\\" &&
+         field[3] != '\\';
+}
+
 std::string ToTsvLine(std::string_view key, std::string_view value) {
-  return TsvEscape(key) + '\t' + TsvEscape(value);
+  std::string line = TsvField(key);
+  if (IsQuotedField(line)) line.replace(0, 1, "\\x22");
+  return line + '\t' + TsvField(value);
 }
 
 Result<TextRecord> ParseTsvLine(std::string_view line) {

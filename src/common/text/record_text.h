@@ -2,15 +2,15 @@
 // formats and `beach load` reads them. Every key and value survives the round trip.
 //
 //   TSV     KEY <tab> VALUE. Tab, newline, carriage return and backslash are escaped as \t, \n, \r
-//           and \\, and all other bytes are written unchanged. TSV cannot store an expiry time.
+//           and \\. A zero byte and each byte that is not part of valid UTF-8 are written as \xHH,
+//           so a line is always text. TSV cannot store an expiry time.
 //   JSONL   {"key":"conch","value":"spiral"}. Bytes that are not valid UTF-8 are written as base64,
 //           with "_base64" added to the field name: {"key_base64":"/w==","value":""}.
 //           A value with a TTL has its expiry time in seconds, such as "expires_at":9. If that time
 //           is not a whole second, the record also has the exact time: "expires_at_ms":8500.
 //
-// ToTsvLine and ToJsonLine return at most kRecordLineMax bytes for any valid record. The parsers
-// accept a line entirely or not at all. They return kInvalidArgument with what was expected and
-// what was found.
+// The parsers accept a line entirely or not at all. They return kInvalidArgument with what was
+// expected and what was found.
 #pragma once
 
 #include <cstdint>
@@ -25,9 +25,12 @@
 
 namespace beachdb {
 
-// The maximum length of the text line for one record, in bytes. Escaping can double the size of the
-// largest key and value, and 64 more bytes cover the surrounding syntax.
+// The maximum length of the JSON line or CSV row for one record, in bytes. Escaping can double the
+// size of the largest key and value, and 64 more bytes cover the surrounding syntax.
 inline constexpr std::size_t kRecordLineMax = 2 * (kMaxKeySize + kMaxValueSize) + 64;
+// The same limits for a TSV key and a TSV line, in which one byte can take four characters.
+inline constexpr std::size_t kTsvKeyMax = 4 * kMaxKeySize;
+inline constexpr std::size_t kTsvLineMax = 2 * kRecordLineMax;
 
 struct TextRecord {
   std::string key;
@@ -42,7 +45,13 @@ struct TextRecord {
 std::string TsvEscape(std::string_view bytes);
 Result<std::string> TsvUnescape(std::string_view text);
 
-// Returns the record as a TSV line, without a trailing newline.
+// These two functions return whether a field of a TSV line was probably written for other rules:
+// it is in quotes, or it starts like C:\new, whose backslash is not meant as an escape.
+bool IsQuotedField(std::string_view field);
+bool IsWindowsPath(std::string_view field);
+
+// Returns the record as a TSV line, without a trailing newline. The opening quote of a quoted key
+// and the colon of an apparent path are written as \xHH, so neither function above matches them.
 std::string ToTsvLine(std::string_view key, std::string_view value);
 Result<TextRecord> ParseTsvLine(std::string_view line);
 

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "base/utf8.h"
 
 namespace beachdb::record_text_test {
 namespace {
@@ -28,6 +29,10 @@ std::vector<std::string> AwkwardStrings() {
                                       "\x7f",
                                       "\xed\xa0\x80",
                                       "tab\\",
+                                      "\"a\"",
+                                      "C:\n",
+                                      "C:\xff",
+                                      "\\x41",
                                       "\xe2\x80\xa8"};
   std::string all;
   for (int byte = 0; byte < 256; ++byte) all.push_back(static_cast<char>(byte));
@@ -57,7 +62,16 @@ TEST(RecordTextTest, EveryKeyAndValueSurvivesBothFormats) {
     EXPECT_EQ(from_json->value, bytes);
     EXPECT_EQ(from_json->expires_at, 7u);
     EXPECT_EQ((tsv + json).find('\n'), std::string::npos) << "a record is one line";
+    EXPECT_TRUE(IsUtf8(tsv) && tsv.find('\0') == std::string::npos) << "TSV is text: " << tsv;
+    EXPECT_FALSE(IsQuotedField(tsv.substr(0, tsv.find('\t'))) || IsWindowsPath(tsv)) << tsv;
   }
+}
+
+TEST(RecordTextTest, TsvHasHexEscapesOnlyForBytesThatAreNoText) {
+  EXPECT_EQ(ToTsvLine("M\xfcller", std::string("é\1\0\xc3", 5)), "M\\xfcller\té\1\\x00\\xc3");
+  EXPECT_EQ(TsvUnescape("\\xFc\\x01").value(), "\xfc\x01");
+  for (const char* text : {"\\x", "\\x4", "\\x4g", "\\x0x", "\\x-1"})
+    EXPECT_FALSE(TsvUnescape(text).ok()) << text;
 }
 
 TEST(RecordTextTest, BytesThatAreNoTextStandAsBase64UnderAMarkedName) {

@@ -43,7 +43,7 @@ class Deleter {
 class KeyFile {
  public:
   static Result<KeyFile> Open(const Common& common, const std::string& path) {
-    ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(path, {.bytes = 2 * kMaxKeySize + 2}));
+    ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(path, {.bytes = kTsvKeyMax + 2}));
     return KeyFile(common, std::move(lines));
   }
 

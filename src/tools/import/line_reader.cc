@@ -12,6 +12,23 @@ namespace {
 
 constexpr std::size_t kChunkBytes = 256u << 10;
 
+// Returns whether `line`, without its '\n', is text in which every second byte is zero, as in
+// UTF-16 without a byte order mark.
+bool LooksLikeUtf16(std::string_view line) {
+  // Big-endian text starts with a zero byte, and its line ends with the first half of the newline.
+  // Little-endian text with other characters than Latin-1 fails in a later line.
+  const bool is_big_endian = line.starts_with('\0') && line.ends_with('\0');
+  if (is_big_endian) line.remove_suffix(1);
+  for (std::size_t at = 0; at + 1 < line.size(); at += 2) {
+    const auto high = static_cast<unsigned char>(line[is_big_endian ? at : at + 1]);
+    const auto low = static_cast<unsigned char>(line[is_big_endian ? at + 1 : at]);
+    const bool is_text = high == 0 ? low >= ' ' || low == '\t' || low == '\r'
+                                   : is_big_endian && (high & low) != 0xff;
+    if (!is_text) return false;
+  }
+  return !line.empty() && line.size() % 2 == 0;
+}
+
 }  // namespace
 
 Result<LineReader> LineReader::Open(const std::string& path, const LineLimits& limits,
@@ -34,8 +51,8 @@ Status LineReader::CheckLength(std::string_view line) const {
   if (line.size() > limits_.bytes) {
     sound = Error(Code::kInvalidArgument,
                   fmt::format("the line is longer than {}", FormatBytes(limits_.bytes)));
-  } else if (limits_.look != nullptr && line.size() >= kChunkBytes &&
-             line.size() < 2 * kChunkBytes) {
+  } else if (limits_.look != nullptr && line.size() > kChunkBytes &&
+             line.size() <= 2 * kChunkBytes) {
     sound = limits_.look(line);
   }
   if (sound.ok()) return sound;

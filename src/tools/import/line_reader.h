@@ -48,6 +48,7 @@ class LineReader {
   std::uint64_t bytes_read() const { return input_.file().bytes_read(); }
   std::uint64_t total_bytes() const { return input_.file().total_bytes(); }
   bool is_file() const { return input_.file().is_file(); }
+  bool is_utf8_converted() const { return input_.is_utf8_converted(); }
 
  private:
   LineReader(TextInput input, const LineLimits& limits)

@@ -25,11 +25,6 @@ namespace beachdb::tools {
 namespace {
 
 constexpr std::string_view kAmbiguousTsvHeader = "key\tvalue";
-constexpr std::string_view kQuotedKey = "the key is in quotes, which TSV stores as a part of it";
-constexpr std::string_view kWindowsPath =
-    "a field looks like a path of Windows, but its backslash starts an escape";
-constexpr std::string_view kBinaryRecord =
-    "a record is not UTF-8 or has a zero byte, so it is binary or needs --encoding";
 constexpr std::string_view kShortRow =
     "the row is shorter than the first line; its last columns were taken as empty";
 
@@ -95,7 +90,7 @@ Status CheckTogether(const LoadSource& source) {
 // rejected before the whole line is read. A TSV line must have a tab within the maximum key length,
 // and a JSON line must start with a brace.
 Status LookForTab(std::string_view beginning) {
-  if (beginning.substr(0, 2 * kMaxKeySize + 1).find('\t') != std::string_view::npos) return {};
+  if (beginning.substr(0, kTsvKeyMax + 1).find('\t') != std::string_view::npos) return {};
   return Error(Code::kInvalidArgument,
                "expected KEY<tab>VALUE, found no tab within the maximum key length");
 }
@@ -139,14 +134,18 @@ Result<std::string> KeyAndValueOf(std::string_view line, const CsvColumns& colum
   return fmt::format("{}\t{}", fields[columns.key], fields[columns.value]);
 }
 
-// Returns whether a field of a TSV line starts like a path of Windows, such as C:\new, in which the
-// backslash would be read as an escape.
-bool HasWindowsPath(std::string_view line) {
-  const auto is_path = [](std::string_view field) {
-    return field.size() >= 4 && field[0] >= 'C' && field[0] <= 'H' && field.substr(1, 2) == ":\\" &&
-           field[3] != '\\';
-  };
-  return is_path(line) || is_path(line.substr(line.find('\t') + 1));
+// Returns whether a TSV line cannot be text in any encoding, because it has a control character
+// that text files do not use, or the prefix of a server's own keys. Exports up to release 0.5.0
+// have such lines, because they wrote binary data without escapes.
+bool IsBinary(std::string_view line) {
+  if (line.ends_with('\r')) return false;  // Only a text file has the line endings of Windows.
+  // In UTF-16, the tab and a zero byte form one character. Big-endian lines have an odd length.
+  const std::size_t tab = line.find('\t');
+  if (tab % 2 == line.size() % 2 && (tab ^ 1u) < line.size() && line[tab ^ 1u] == '\0')
+    return false;
+  return line.starts_with("\xff\xff") || std::ranges::any_of(line, [](unsigned char c) {
+           return c < '\a' || (c > '\r' && c < 0x1a);
+         });
 }
 
 // Returns the columns of the key and the value if a TSV line names them.
@@ -155,11 +154,6 @@ std::optional<CsvColumns> TsvHeaderColumns(std::string_view line) {
   const auto found = ColumnsByName(line, "key", "value", "\t");
   if (!found.ok()) return std::nullopt;
   return *found;
-}
-
-bool StartsWithQuotedField(std::string_view line) {
-  const std::string_view field = line.substr(0, line.find('\t'));
-  return field.size() >= 2 && field.starts_with('"') && field.ends_with('"');
 }
 
 // Returns whether a JSON line has an expiry time in a field other than the two of `source`.
@@ -231,7 +225,7 @@ Result<LoadInput> LoadInput::Open(const LoadSource& source) {
     return input;
   }
   LineLimits limits{.bytes = kRecordLineMax};
-  if (source.format == LoadFormat::kTsv) limits.look = LookForTab;
+  if (source.format == LoadFormat::kTsv) limits = {.bytes = kTsvLineMax, .look = LookForTab};
   if (source.format == LoadFormat::kJsonl) limits.look = LookForBrace;
   ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(source.path, limits, source.encoding));
   input.lines_.emplace(std::move(lines));
@@ -245,7 +239,7 @@ Status LoadInput::Rewind() {
   text_bytes_ = 0;
   last_key_.clear();
   notes_.clear();
-  stays_ = has_read_rdb_ = false;
+  stays_ = has_read_rdb_ = is_binary_ = false;
   if (lines_) return lines_->Rewind();
   rdb_ ? rdb_->Restart() : batches_->Restart();
   return file_->Rewind();
@@ -292,6 +286,8 @@ Result<bool> LoadInput::NextLine() {
            text.find_first_not_of(' ') == std::string_view::npos ||
            text.find_first_not_of('\t') == std::string_view::npos;
   if (!blank_ && std::exchange(may_be_header_, false)) FindTsvColumns(text);
+  // This is noted here, because a resumed load does not parse the lines that it skips.
+  if (source_.format == LoadFormat::kTsv && !is_binary_) is_binary_ = IsBinary(line_.text);
   return true;
 }
 
@@ -303,7 +299,6 @@ void LoadInput::FindTsvColumns(std::string_view line) {
   if (line == kAmbiguousTsvHeader) return;
   columns_ = TsvHeaderColumns(line);
   if (!columns_) return;
-  has_export_header_ = line == kTsvHeader;
   blank_ = true;
   Note(
       "this line was read as a header, and only the columns key and value were loaded; use "
@@ -419,6 +414,10 @@ Status LoadInput::AddUnitTo(WriteBatch& batch) {
   }
   if (blank_) return OkStatus();
   if (first_record_line_ == 0) first_record_line_ = first_line_;
+  if (lines_->is_utf8_converted()) {
+    RETURN_IF_ERROR(Doubt("the input is valid UTF-8, so --encoding would probably garble its text",
+                          "remove --encoding, or add --force to convert the text anyway"));
+  }
   return source_.format == LoadFormat::kCsv ? AddRowTo(batch) : AddLineTo(batch);
 }
 
@@ -485,33 +484,31 @@ Status LoadInput::CheckTsvLine(std::string_view line) {
                           "add --format csv or --skip-lines if it is a header, or --no-header if "
                           "it is a record"));
   }
-  if (first_line_ == first_record_line_ && StartsWithQuotedField(line)) Note(kQuotedKey);
+  const std::string_view key = line.substr(0, line.find('\t'));
+  if (first_line_ == first_record_line_ && IsQuotedField(key)) {
+    RETURN_IF_ERROR(
+        Doubt("the key is in quotes, which TSV stores as a part of it",
+              "use --format csv, which reads tables with quotes, or add --force to keep them"));
+  }
   if (first_line_ == first_record_line_ && line.ends_with('\t')) {
     Note(
         "the first line has no value and may be a title; it was stored as a record, which "
         "--skip-lines avoids");
   }
-  if (HasWindowsPath(line)) Note(kWindowsPath);
-  if (!IsUtf8Text(line)) Note(kBinaryRecord);
-  // An export may have such keys and fields, so they are refused only once the input turns out to
-  // have another form than an export.
-  const bool may_be_export = keys_ascend_ && (!columns_ || has_export_header_) &&
-                             source_.skip_lines == 0 && line_.ended && line == line_.text;
-  if (may_be_export || source_.force) return OkStatus();
-  const auto refuse = [this](std::string_view finding, std::string_view remedy) -> Status {
-    const auto seen = notes_.find(finding);
-    if (seen == notes_.end()) return OkStatus();
-    return Error(Code::kInvalidArgument,
-                 fmt::format("in line {}, {}: {}", seen->second.first_line, finding, remedy));
-  };
-  RETURN_IF_ERROR(refuse(kBinaryRecord,
-                         "add --encoding with a name such as windows-1252, or add --force to store "
-                         "the bytes as they are"));
-  RETURN_IF_ERROR(refuse(
-      kQuotedKey, "use --format csv, which reads tables with quotes, or add --force to keep them"));
-  return refuse(kWindowsPath,
-                "use --format csv --no-header, which has no escapes, or add --force to read \\n, "
-                "\\t and \\r as escapes");
+  if (IsWindowsPath(key) || IsWindowsPath(line.substr(key.size() + 1))) {
+    RETURN_IF_ERROR(
+        Doubt("a field looks like a path of Windows, but its backslash starts an escape",
+              "use --format csv --no-header, which has no escapes, or add --force to read \\n, "
+              "\\t and \\r as escapes"));
+  }
+  if (IsUtf8Text(line)) return OkStatus();
+  if (is_binary_) {
+    Note("the input is binary, so bytes that are not UTF-8 text were stored as they are");
+    return OkStatus();
+  }
+  return Doubt("the line is not UTF-8 or has a zero byte",
+               "if it is text, add --encoding with a name such as windows-1252; if it is binary "
+               "data, as in an export of release 0.5.0 or older, add --force to store its bytes");
 }
 
 Status LoadInput::Doubt(std::string_view finding, std::string_view remedy) {
@@ -658,11 +655,8 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
                           "store the key without a TTL"));
   }
   if (record->value_is_null) Note("a value of null was stored as the text null");
-  if (source_.format != LoadFormat::kTsv) return AddRecordTo(batch, *record);
-  // CheckTsvLine needs the order of this key, and must refuse the line before the batch changes.
-  ASSIGN_OR_RETURN(const auto key, KeyToStore(record->key));
-  RETURN_IF_ERROR(CheckTsvLine(line));
-  return key ? batch.Put(*key, record->value) : OkStatus();
+  if (source_.format == LoadFormat::kTsv) RETURN_IF_ERROR(CheckTsvLine(line));
+  return AddRecordTo(batch, *record);
 }
 
 std::uint32_t LoadInput::Extend(std::uint32_t checksum) const {

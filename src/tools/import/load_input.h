@@ -162,6 +162,7 @@ class LoadInput {
   std::uint64_t first_line_ = 0;  // the number of the first line of the current record
   bool may_be_header_ = true;     // true while all lines so far have been blank
   std::uint64_t text_bytes_ = 0;  // total size of the lines read so far, after decompression
+  bool is_binary_ = false;        // true once a TSV line has had bytes that no text has
   bool keys_ascend_ = true;
   std::string last_key_;  // the previous key; updated only while the keys are in ascending order
 

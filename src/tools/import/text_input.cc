@@ -1,6 +1,7 @@
 #include "tools/import/text_input.h"
 
 #include <iconv.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -9,6 +10,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "base/utf8.h"
 
 namespace beachdb::tools {
 namespace {
@@ -33,6 +35,19 @@ const ByteOrderMark* MarkOf(std::string_view beginning) {
   return nullptr;
 }
 
+bool NamesUtf8(const std::string& encoding) {
+  return ::strncasecmp(encoding.c_str(), "UTF-8", 5) == 0 ||
+         ::strncasecmp(encoding.c_str(), "UTF8", 4) == 0;
+}
+
+// The header of a tar archive has the magic bytes of POSIX or of GNU after the first file's name.
+bool IsTarArchive(std::string_view beginning) {
+  using std::string_view_literals::operator""sv;
+  constexpr std::size_t kMagicOffset = 257;
+  const std::string_view magic = beginning.substr(std::min(kMagicOffset, beginning.size()));
+  return magic.starts_with("ustar\0"sv) || magic.starts_with("ustar  \0"sv);
+}
+
 }  // namespace
 
 Result<TextInput> TextInput::Open(const std::string& path, const std::string& encoding) {
@@ -42,7 +57,7 @@ Result<TextInput> TextInput::Open(const std::string& path, const std::string& en
 
 Status TextInput::Rewind() {
   RETURN_IF_ERROR(file_.Rewind());
-  has_started_ = false;
+  has_started_ = is_utf8_converted_ = false;
   converter_.reset();
   input_.clear();
   taken_ = 0;
@@ -71,10 +86,17 @@ Status TextInput::Start() {
     ASSIGN_OR_RETURN(more, ReadMore());
   }
   has_started_ = true;
-  if (const ByteOrderMark* mark = MarkOf(input_)) {
+  if (IsTarArchive(input_)) {
+    return Error(
+        Code::kInvalidArgument,
+        file_.name() + " is a tar archive: unpack it with `tar -xf`, and name a file in it");
+  }
+  const ByteOrderMark* mark = MarkOf(input_);
+  may_be_utf8_ = mark == nullptr && !NamesUtf8(encoding_);
+  if (mark != nullptr) {
     encoding_ = mark->encoding;
     taken_ = mark->bytes.size();
-    if (mark->bytes == kUtf8Mark) return OkStatus();  // An export puts it before binary keys.
+    if (mark->bytes == kUtf8Mark) return OkStatus();  // Binary keys of old exports may follow.
   }
   if (encoding_.empty()) return OkStatus();
   iconv_t converter = ::iconv_open("UTF-8", encoding_.c_str());
@@ -85,6 +107,30 @@ Status TextInput::Start() {
                              EscapeBytes(encoding_)));
   }
   converter_.reset(converter, ::iconv_close);
+  return LookForUtf8();
+}
+
+Status TextInput::LookForUtf8() {
+  constexpr std::size_t kSampleBytes = 64u << 10;
+  if (!may_be_utf8_) return OkStatus();
+  std::string_view unread = std::string_view(input_).substr(taken_);
+  const auto first = static_cast<std::size_t>(
+      std::find_if(unread.begin(), unread.end(), [](unsigned char c) { return c >= 0x80; }) -
+      unread.begin());
+  if (first == unread.size()) return OkStatus();
+  may_be_utf8_ = false;
+  // A read may end within a character, but a whole line of a pipe must not wait for more input.
+  for (bool more = true;
+       more && unread.size() < first + 2 * kSampleBytes && unread.back() != '\n';) {
+    ASSIGN_OR_RETURN(more, ReadMore());
+    unread = input_;
+  }
+  for (std::size_t at = first; at < std::min(unread.size(), first + kSampleBytes);) {
+    const std::size_t length = Utf8Length(unread.substr(at));
+    if (length == 0 || unread[at] == '\0') return OkStatus();  // UTF-16 has zero bytes.
+    at += length;
+  }
+  is_utf8_converted_ = true;
   return OkStatus();
 }
 
@@ -119,27 +165,12 @@ Result<std::size_t> TextInput::Convert(std::span<char> out) {
     ASSIGN_OR_RETURN(more, ReadMore());
     if (!more && left > 0)
       return Error(Code::kInvalidArgument, file_.name() + " is cut short within a character");
+    RETURN_IF_ERROR(LookForUtf8());
   }
-}
-
-bool LooksLikeUtf16(std::string_view line) {
-  // Big-endian text starts with a zero byte, and its line ends with the first half of the newline.
-  // Little-endian text with other characters than Latin-1 fails in a later line.
-  const bool is_big_endian = line.starts_with('\0') && line.ends_with('\0');
-  if (is_big_endian) line.remove_suffix(1);
-  for (std::size_t at = 0; at + 1 < line.size(); at += 2) {
-    const auto high = static_cast<unsigned char>(line[is_big_endian ? at : at + 1]);
-    const auto low = static_cast<unsigned char>(line[is_big_endian ? at + 1 : at]);
-    const bool is_text = high == 0 ? low >= ' ' || low == '\t' || low == '\r'
-                                   : is_big_endian && (high & low) != 0xff;
-    if (!is_text) return false;
-  }
-  return !line.empty() && line.size() % 2 == 0;
 }
 
 std::string_view ByteOrderMarkFor(std::string_view line) {
-  const bool is_ambiguous = MarkOf(line) != nullptr || HasMagicBytes(line) || LooksLikeUtf16(line);
-  return is_ambiguous ? kUtf8Mark : std::string_view();
+  return MarkOf(line) != nullptr || HasMagicBytes(line) ? kUtf8Mark : std::string_view();
 }
 
 }  // namespace beachdb::tools

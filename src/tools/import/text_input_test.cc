@@ -164,6 +164,28 @@ TEST_F(TextInputTest, TheGivenEncodingAppliesUnlessAMarkNamesAnother) {
   EXPECT_THAT(Read("a\n", 16, "ansi?!x"), HasSubstr("`iconv -l` lists the names"));
 }
 
+TEST_F(TextInputTest, Utf8UnderTheNameOfAnotherEncodingIsNoticed) {
+  const auto is_noticed = [this](const std::string& bytes, const char* encoding) {
+    std::ofstream(path_, std::ios::binary) << bytes;
+    auto input = TextInput::Open(path_, encoding);
+    std::string buffer(4096, '\0');
+    while (input->Read(buffer).value() > 0) {
+    }
+    return input->is_utf8_converted();
+  };
+  // The first character beyond ASCII is before, across and after the end of a piece of the file.
+  for (const std::size_t ascii : {0u, (256u << 10) - 2, (256u << 10) - 1, 256u << 10}) {
+    const std::string start(ascii, 'a');
+    EXPECT_TRUE(is_noticed(start + "ü", "windows-1252")) << ascii;
+    EXPECT_TRUE(is_noticed(start + Repeated("€", 100'000), "windows-1252")) << ascii;
+    EXPECT_FALSE(is_noticed(start + "\xc9\x93\nM\xfcller\n", "windows-1252")) << ascii;
+  }
+  EXPECT_FALSE(is_noticed("ascii\n", "windows-1252"));
+  EXPECT_FALSE(is_noticed("ü\n", "utf8"));
+  EXPECT_FALSE(is_noticed("\xef\xbb\xbfü\n", "windows-1252")) << "the mark decides";
+  EXPECT_FALSE(is_noticed("ü\t\0\n\0"s, "UTF-16LE"));
+}
+
 TEST_F(TextInputTest, TheTextDependsNeitherOnTheSizeOfTheFileNorOnThatOfTheReads) {
   // The lines have characters of one to four bytes, in UTF-8 and in both byte orders of UTF-16.
   const std::string line = "k\t\xc3\xa9\xe8\xb2\x9d\xf0\x9f\x90\x9a";
@@ -236,7 +258,6 @@ TEST_F(TextInputTest, ByteOrderMarkForKeepsAnyFirstLineAsItIs) {
     const std::string lines = line + "\n\0 the next\tv\n"s;
     EXPECT_EQ(Read(std::string(ByteOrderMarkFor(line)) + lines), lines);
   }
-  EXPECT_NE(ByteOrderMarkFor("k\0\t\0v\0"s), "") << "LineReader would take it for UTF-16";
   EXPECT_EQ(ByteOrderMarkFor("conch\tspiral"), "");
   EXPECT_EQ(ByteOrderMarkFor("\0\0\0\1\t\0\0\0\1"s), "") << "keys are numbers often enough";
 }

@@ -41,7 +41,7 @@ class ExportLoadTest : public ::testing::TestWithParam<const char*> {
     for (int i = 0; i < count; ++i) {
       const std::string number = std::to_string(100'000 + i);
       lines +=
-          number + (i % 7 == 0 ? "\\t\\n\\\\\xff" : "") + "\t" + std::string(i % 300, 'v') + "\n";
+          number + (i % 7 == 0 ? "\\t\\n\\\\\\xff" : "") + "\t" + std::string(i % 300, 'v') + "\n";
     }
     Out(db_, {"load", "-", "--format", "tsv"}, lines);
   }

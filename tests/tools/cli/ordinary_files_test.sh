@@ -18,13 +18,31 @@ doubted() {
 
 check "a stray quote" "*a.csv:2: text follows the closing quote (line 4)*<exit 2>" load a.csv 'key,value\n1,"Heroes\n2,Low\n3,12" mix\n'
 check "two stray quotes" "*a.csv:2: a quoted field spans*" load a.csv 'key;value\n1;"Heroes\n2;12"\n'
-for content in 'key,value\r\nM\xfcller,5\x80\r\n' 'M\xfcller\t5\x80\r\n' '{"key":"M\xfcller","value":"5\x80"}\n'; do
+for content in 'key,value\r\nM\xfcller,5\x80\r\n' 'M\xfcller\t5\x80\r\n' 'M\xfcller\t5\x80\n' '{"key":"M\xfcller","value":"5\x80"}\n'; do
   check "Windows-1252 in $content" "*not UTF-8*--encoding*nothing was stored*<exit 2>" load a.txt "$content"
   check "is loaded with its name" "Müller=5€" load a.txt "$content" --encoding windows-1252
 done
 doubted "a zero byte in CSV" "zero byte" "b=2" a.csv 'b,2\nb,\x00\nb,2\n' --no-header
-doubted "binary TSV that is no export" "not UTF-8" "b=2" a.tsv 'b\t2\na\t\xff\n'
-check "binary TSV in the form of an export" "*note: a.tsv:1: *--encoding*b=2" load a.tsv 'a\t\xff\nb\t2\n'
+doubted "TSV that may be text or binary" "not UTF-8*--encoding" 'a=\\xff b=2' a.tsv 'a\t\xff\nb\t2\n'
+check "but its export loads" 'loaded 2 records*' beach --db copy load <(beach --db db export --format tsv) --format tsv
+check "an old export of binary data" '*note: a.tsv:1: *binary*=1 b=\\xff' load a.tsv 'a\x00\x01\t1\nb\t\xff\n'
+printf 'a\t1\nb\t\x01\nc\n' > old.tsv
+beach --db resumed load old.tsv --resume 2> /dev/null
+printf 'a\t1\nb\t\x01\nc\t\xff\n' > old.tsv
+check "also if its load is resumed" '*loaded 1 record*' beach --db resumed load old.tsv --resume
+check "one of a server's other database" '*binary*=1' load a.tsv '\xff\xffd\\ta\t1\n'
+doubted "text with its control characters" "not UTF-8" "b=2" a.tsv 'a\t\v\f\x1a\x1b\xfc\nb\t2\n'
+doubted "a stray control character in a file of Windows" "not UTF-8" "b=2" a.tsv 'a\t\x02\xfc\r\nb\t2\r\n'
+check "Cyrillic UTF-16 without a mark" "*--encoding*<exit 2>" load a.tsv '\x04\x3a\x00\t\x04\x3b\x00\n'
+{ printf '\\xff%.0s' {1..65536}; printf '\t%0300000d\n' 0; } > longest.tsv
+check "the longest binary key" 'loaded 1 record*' beach --db copy load longest.tsv
+for content in 'ü\t1\n' 'key,value\nü,1\n' '{"key":"ü","value":"1"}\n'; do
+  doubted "a wrong encoding for $content" "valid UTF-8" "Ã¼=1" a.txt "$content" --encoding windows-1252
+done
+for archive in a.tar a.tar.gz; do
+  tar -caf $archive a.txt
+  check "$archive" "*$archive is a tar archive: unpack it*<exit 2>" beach --db db load $archive
+done
 check "a short row" "*shorter* a=1 b=2" load a.csv 'key,value,more\na,1,x\nb,2\n'
 check "a row without its value" "*a.csv:2: expected 2 columns*<exit 2>" load a.csv 'key,value\na\n'
 check "a foreign apostrophe" "*kept* 1='@home'" load a.csv "id,title\n1,'@home'\n" --key id --value title
@@ -40,10 +58,11 @@ check "is skipped on request" "a=1" load a.tsv 'key\tvalue\na\t1\n' --skip-lines
 check "or is a record" "a=1 key=value" load a.tsv 'key\tvalue\na\t1\n' --no-header
 beach --db db delete a > /dev/null
 check "as in an export" "*row) key=value" load b.tsv "$(beach --db db export - --format tsv)\n"
-doubted "quotes in unsorted TSV" "in line 1, the key is in quotes" '"a"="1" "b"="2"' a.tsv '"b"\t"2"\n"a"\t"1"\n'
-check "their export has no header" '"a"?"1" "b"?"2"' beach --db db export - --format tsv
-check "and loads" '*"a"="1" "b"="2"' load b.tsv "$(beach --db db export - --format tsv)\n"
-doubted "quotes below a header" "key is in quotes" '"a"="1"' a.tsv '"key"\t"value"\n"a"\t"1"\n' --format tsv
+doubted "quotes in TSV" "a.tsv:1: the key is in quotes" '\\x22a"="1" \\x22b"="2"' a.tsv '"a"\t"1"\n"b"\t"2"\n'
+beach --db db export quotes.tsv > /dev/null
+check "but their export loads" 'loaded 2 records*' beach --db quotes load quotes.tsv
+check "with the quotes" '"1"' beach --db quotes get '"a"'
+doubted "quotes below a header" "key is in quotes" 'a"="1"' a.tsv '"key"\t"value"\n"a"\t"1"\n' --format tsv
 doubted "a column that is not unique" "1 record repeated a key" "a=2" a.csv 'id,v\na,1\na,2\n' --key id --value v
 check "a capitalised header in TSV" "*read as a header*row) a=1" load a.tsv 'Key\tValue\na\t1\n'
 check "swapped columns in TSV" "*read as a header* a=1 b=" load a.tsv '\nValue\tKey\r\n1\ta\r\n\tb\r\n'
@@ -71,10 +90,9 @@ check "a title in TSV" "*may be a title*" load a.tsv 'Report\t\na\t1\n'
 check "empty last columns in TSV" "a=1 b=" load a.tsv 'a\t1\t\nb\t\t\n'
 doubted "an ignored TTL" "expiry time is ignored" "a=1" a.jsonl '{"k":"a","v":"1","expires_at":5}\n' --key k --value v
 check "no TTL to ignore" "a=1" load a.jsonl '{"k":"a","v":"1","expires_at":null}\n' --key k --value v
-doubted "a Windows path in TSV" "path of Windows" 'a=C:?new' a.tsv 'a\tC:\\new\r\n'
+doubted "a Windows path in TSV" "path of Windows" 'a=C?x3a?new' a.tsv 'a\tC:\\new\n'
 beach --db db export path.tsv > /dev/null
 check "but its export loads" '*loaded 1 record*' beach --db db load path.tsv
-check "also below the header of an export" '* key=value l=C:?new' load a.tsv 'Key\tValue\nkey\tvalue\nl\tC:\\new\n'
 check "an escaped path, and a line that ends with a colon" 'a=C:??new b=to:?nAda' load a.tsv 'a\tC:\\\\new\nb\tto:\\nAda\n'
 check "JSON values" 'a=12345678901234567890123.50 b={"x": \["}",null]} c=text' load a.ndjson \
   '{"value": 12345678901234567890123.50 ,"key":"a"}\n{"key":"b","value":{"x": ["}",null]}}\n{"key":"c","value":"text"}\n'
