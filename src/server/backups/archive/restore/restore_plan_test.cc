@@ -249,6 +249,8 @@ TEST(TimeTextTest, EachFormNamesTheSameMoment) {
     ASSERT_FALSE(ms.ok()) << text;
     EXPECT_THAT(ms.error().message(), HasSubstr("write 2026-01-31T09:30:00Z"));
   }
+  EXPECT_THAT(ParseTimeText("1769851800").error().message(),
+              HasSubstr("write @1769851800 if it is the Unix time of 2026-01-31T09:30:00"));
 }
 
 // Returns the time in UTC or the error, as a machine in the POSIX zone `zone` sees it.

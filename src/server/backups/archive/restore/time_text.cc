@@ -116,6 +116,12 @@ Result<std::uint64_t> ParseTimeText(std::string_view text) {
     if (!time->has_zone) RETURN_IF_ERROR(CheckLocalTimeIsUtc(text, time->ms));
     return static_cast<std::uint64_t>(time->ms);
   }
+  if (const std::optional<ParsedTime> meant = ParseUnixTime(text)) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("\"{0}\" is only a number: write @{0} if it is the Unix time of {1}, "
+                             "or else write 2026-01-31T09:30:00Z",
+                             text, TimeText(static_cast<std::uint64_t>(meant->ms))));
+  }
   return Error(Code::kInvalidArgument,
                fmt::format("\"{}\" is not a time in an accepted form, between 1970 and 9999: write "
                            "2026-01-31T09:30:00Z, "
