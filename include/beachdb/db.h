@@ -106,14 +106,6 @@ class PinnedValue {
   std::string_view view() const { return view_; }
 
  private:
-  friend class PinnedValues;
-  friend struct KeyLookup;
-
-  // The lowest bit of owner_ is set if KeyLookup::marked is true. A separate field would change the
-  // size of KeyLookup and break the ABI. A value that Db::LookupKeys has skipped pins nothing, so
-  // its release_ is nullptr, and the other bits of owner_ hold its size.
-  static constexpr std::uintptr_t kMarkBit = 1;
-
   std::string_view view_;
   void* owner_;
   Release release_;
@@ -156,21 +148,15 @@ struct KeyLookup {
   Status status = {};                     // an error if this key could not be read
   std::optional<PinnedValue> value = {};  // empty if the key does not exist
   std::uint64_t expires_at_ms = 0;        // expiry time in milliseconds; 0 if there is no TTL
+  bool is_marked = false;                 // read it with marked()
+  std::uint32_t stored_size = 0;          // read it with value_size()
 
-  // Returns true if the key exists and its value was written by WriteBatch::PutMarked. The mark is
-  // stored in `value`, so call this function before you move or reset that field.
-  bool marked() const {
-    return value.has_value() &&
-           (reinterpret_cast<std::uintptr_t>(value->owner_) & PinnedValue::kMarkBit) != 0;
-  }
+  // Returns true if the key exists and its value was written by WriteBatch::PutMarked.
+  bool marked() const { return value.has_value() && is_marked; }
 
   // Returns the size of the value in bytes, even if Db::LookupKeys has skipped it, or 0 if the key
-  // does not exist. Call this function before you move or reset `value`.
-  std::uint64_t value_size() const {
-    if (!value.has_value()) return 0;
-    return value->release_ != nullptr ? value->view_.size()
-                                      : reinterpret_cast<std::uintptr_t>(value->owner_) >> 1;
-  }
+  // does not exist.
+  std::uint64_t value_size() const { return value.has_value() ? stored_size : 0; }
 };
 
 // Selects how thoroughly Db::Verify checks the database.

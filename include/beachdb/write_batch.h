@@ -116,27 +116,18 @@ class WriteBatch {
   friend class Engine;
   Status Require(std::string_view key, std::string_view guard);
   void NoteMarkedPut(std::string_view value);
-  bool has_millisecond_ttl() const { return (notes_ & kMillisecondTtl) != 0; }
-  bool has_marked_put() const { return (notes_ & kMarkedPut) != 0; }
-  bool has_extended_put() const { return (notes_ & kExtendedPut) != 0; }
-  bool has_receipt_put() const { return (notes_ & kReceiptPut) != 0; }
-  bool needs_features() const { return (notes_ & kFeatures) != 0; }
-  bool counts_as_deletion() const { return (notes_ & kDeletion) != 0; }
-  std::size_t guards_end() const { return notes_ & ~(kFeatures | kDeletion); }
 
-  static constexpr std::size_t kMillisecondTtl = ~(~std::size_t{0} >> 1);
-  static constexpr std::size_t kMarkedPut = kMillisecondTtl >> 1;
-  static constexpr std::size_t kExtendedPut = kMarkedPut >> 1;
-  static constexpr std::size_t kReceiptPut = kExtendedPut >> 1;
-  static constexpr std::size_t kDeletion = kReceiptPut >> 1;
-  static constexpr std::size_t kFeatures =
-      kMillisecondTtl | kMarkedPut | kExtendedPut | kReceiptPut;
+  // The feature bits that these kinds of put need in the headers of the database's files.
+  static constexpr std::uint32_t kMillisecondTtl = 1;
+  static constexpr std::uint32_t kMarkedPut = 2;
+  static constexpr std::uint32_t kExtendedPut = 4;
+  static constexpr std::uint32_t kReceiptPut = 16;
 
   std::string rep_;
-  // Packs several values into one word, because adding a field would change the size of this class
-  // and break the ABI. The top five bits are the flags above. The other bits hold the offset in
-  // rep_ at which the preconditions end. Preconditions are stored before all other operations.
-  std::size_t notes_;
+  // The offset in rep_ at which the preconditions end. They are stored before all other operations.
+  std::size_t guards_end_;
+  std::uint32_t features_ = 0;
+  bool counts_as_deletion_ = false;
 };
 
 // Builds a WriteBatch with chained calls. The methods work like the WriteBatch methods with the

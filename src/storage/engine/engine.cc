@@ -302,12 +302,13 @@ Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
 
 void Engine::Fill(Writer& writer, const WriteBatch& batch, const WriteOptions& options) {
   Fill(writer, batch.bytes(), batch.count(), options);
-  writer.counts_as_deletion = batch.counts_as_deletion();
-  if (!batch.needs_features()) return;
-  writer.features = (batch.has_millisecond_ttl() ? kFeatureMillisecondTtl : 0) |
-                    (batch.has_marked_put() ? kFeatureMarkedPut : 0) |
-                    (batch.has_extended_put() ? kFeatureExtendedPut : 0) |
-                    (batch.has_receipt_put() ? kFeatureReceiptPut : 0);
+  writer.counts_as_deletion = batch.counts_as_deletion_;
+  if (batch.features_ == 0) return;
+  static_assert(WriteBatch::kMillisecondTtl == kFeatureMillisecondTtl &&
+                WriteBatch::kMarkedPut == kFeatureMarkedPut &&
+                WriteBatch::kExtendedPut == kFeatureExtendedPut &&
+                WriteBatch::kReceiptPut == kFeatureReceiptPut);
+  writer.features = batch.features_;
   write_path_->ExpectFeatures(writer.features);
 }
 

@@ -30,16 +30,16 @@ Status AppendExpiring(std::string& batch, const BatchOp& op, std::uint64_t end) 
 
 }  // namespace
 
-WriteBatch::WriteBatch() : rep_(kBatchHeaderSize, '\0'), notes_(kBatchHeaderSize) {}
+WriteBatch::WriteBatch() : rep_(kBatchHeaderSize, '\0'), guards_end_(kBatchHeaderSize) {}
 
 Result<WriteBatch> WriteBatch::FromBytes(std::string bytes) {
   RETURN_IF_ERROR(ValidateBatch(bytes));
   WriteBatch batch;
   batch.rep_ = std::move(bytes);
-  batch.notes_ = GuardsEnd(batch.rep_);
+  batch.guards_end_ = GuardsEnd(batch.rep_);
   BatchReader reader(batch.rep_);
   for (BatchOp op; reader.Next(op);) {
-    if (op.kind == Kind::kPutExpiringMs) batch.notes_ |= kMillisecondTtl;
+    if (op.kind == Kind::kPutExpiringMs) batch.features_ |= kMillisecondTtl;
     if (op.kind == Kind::kPutMarked) batch.NoteMarkedPut(ValueBehindExpiry(op.value));
   }
   return batch;
@@ -65,7 +65,7 @@ Status WriteBatch::PutExpiring(std::string_view key, std::string_view value,
 Status WriteBatch::PutExpiringMs(std::string_view key, std::string_view value,
                                  std::uint64_t expires_at_ms) {
   RETURN_IF_ERROR(AppendExpiring(rep_, {Kind::kPutExpiringMs, key, value}, expires_at_ms));
-  if (expires_at_ms != 0) notes_ |= kMillisecondTtl;
+  if (expires_at_ms != 0) features_ |= kMillisecondTtl;
   return OkStatus();
 }
 
@@ -77,8 +77,8 @@ Status WriteBatch::PutMarked(std::string_view key, std::string_view value,
 }
 
 void WriteBatch::NoteMarkedPut(std::string_view value) {
-  notes_ |= kMarkedPut | (IsExtendedValue(value) ? kExtendedPut : 0) |
-            (IsReceiptValue(value) ? kReceiptPut : 0);
+  features_ |= kMarkedPut | (IsExtendedValue(value) ? kExtendedPut : 0) |
+               (IsReceiptValue(value) ? kReceiptPut : 0);
 }
 
 Status WriteBatch::RequireAbsent(std::string_view key) {
@@ -96,8 +96,8 @@ Status WriteBatch::RequireEqual(std::string_view key, std::string_view value) {
 
 Status WriteBatch::Require(std::string_view key, std::string_view guard) {
   const std::size_t size = rep_.size();
-  RETURN_IF_ERROR(InsertBatchOp(rep_, guards_end(), {Kind::kGuard, key, guard}));
-  notes_ += rep_.size() - size;
+  RETURN_IF_ERROR(InsertBatchOp(rep_, guards_end_, {Kind::kGuard, key, guard}));
+  guards_end_ += rep_.size() - size;
   return OkStatus();
 }
 
@@ -112,22 +112,24 @@ Status WriteBatch::Append(const WriteBatch& other) {
   // Reserve the space first. If a batch is appended to itself, `other.rep_` is the same string as
   // rep_, and must not be reallocated while it is being copied.
   rep_.reserve(size);
-  const std::size_t guards = other.guards_end() - kBatchHeaderSize;
-  rep_.append(other.rep_.data() + other.guards_end(), other.rep_.size() - other.guards_end());
+  const std::size_t guards = other.guards_end_ - kBatchHeaderSize;
+  rep_.append(other.rep_.data() + other.guards_end_, other.rep_.size() - other.guards_end_);
   if (guards > 0) {
-    rep_.insert(guards_end(), std::string(other.rep_, kBatchHeaderSize, guards));
-    notes_ += guards;
+    rep_.insert(guards_end_, std::string(other.rep_, kBatchHeaderSize, guards));
+    guards_end_ += guards;
   }
-  notes_ |= other.notes_ & kFeatures;
+  features_ |= other.features_;
   StoreFixed32(rep_.data(), static_cast<std::uint32_t>(operations));
   return OkStatus();
 }
 
-void WriteBatch::CountAsDeletion() { notes_ |= kDeletion; }
+void WriteBatch::CountAsDeletion() { counts_as_deletion_ = true; }
 
 void WriteBatch::Clear() {
   rep_.assign(kBatchHeaderSize, '\0');
-  notes_ = kBatchHeaderSize;
+  guards_end_ = kBatchHeaderSize;
+  features_ = 0;
+  counts_as_deletion_ = false;
 }
 
 std::uint32_t WriteBatch::count() const { return BatchCount(rep_); }

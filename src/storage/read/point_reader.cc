@@ -56,12 +56,14 @@ struct PinnedAnswers {
   void Found(std::size_t i, PointHit& hit) {
     if (!lookups[i].status.ok()) return;
     if (skips_values && IsReference(TrailerKind(hit.table.trailer))) [[unlikely]] {
-      lookups[i].value = PinnedValues::Skipped(ReferenceOf(hit).size);
+      lookups[i].stored_size = static_cast<std::uint32_t>(ReferenceOf(hit).size);
+      lookups[i].value = PinnedValue({}, nullptr, nullptr);
     } else {
+      lookups[i].stored_size = static_cast<std::uint32_t>(hit.value.size());
       lookups[i].value = Pin(hit, state, pins);
     }
     lookups[i].expires_at_ms = hit.expires_at.Ms();
-    if (TrailerKind(hit.table.trailer) == Kind::kPutMarked) PinnedValues::Mark(*lookups[i].value);
+    lookups[i].is_marked = TrailerKind(hit.table.trailer) == Kind::kPutMarked;
     ++found;
   }
   Status Failed(std::size_t i, Status why) const {

@@ -3,13 +3,12 @@
 //
 // A PinnedValue has room for only one owner pointer, which points to the ReadState or the cached
 // block. To find the counter when a value is released, the ReadState or block stores a pointer back
-// to this PinnedValues object. The lowest bit of the owner pointer holds the mark of a marked put.
+// to this PinnedValues object.
 //
 // Thread safety: thread-safe.
 // Lifetime: this object outlives the values (see invariant 2 of Engine).
 #pragma once
 
-#include <bit>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -36,30 +35,12 @@ class PinnedValues {
     return {value, std::move(block).Leak(this), ReleaseBlock};
   }
 
-  // Returns the empty stand-in for an unread value of `size` bytes (see KeyLookup::value_size).
-  static PinnedValue Skipped(std::uint64_t size) {
-    return {{}, std::bit_cast<void*>(static_cast<std::uintptr_t>(size << 1)), nullptr};
-  }
-
-  // Makes KeyLookup::marked true for `value`. REQUIRES: Pin returned `value`, and it has no mark.
-  static void Mark(PinnedValue& value) {
-    value.owner_ = static_cast<char*>(value.owner_) + PinnedValue::kMarkBit;
-  }
-
  private:
-  static_assert(alignof(ReadState) > PinnedValue::kMarkBit);
-  static_assert(alignof(CachedBlock) > PinnedValue::kMarkBit);
-
-  static void* WithoutMark(void* owner) {
-    return static_cast<char*>(owner) -
-           (reinterpret_cast<std::uintptr_t>(owner) & PinnedValue::kMarkBit);
-  }
   static void ReleaseState(void* owner) {
-    auto* const held = static_cast<ReadState*>(WithoutMark(owner));
+    auto* const held = static_cast<ReadState*>(owner);
     static_cast<PinnedValues*>(held->keeper())->Release([held] { held->Unref(); });
   }
-  static void ReleaseBlock(void* owner) {
-    void* const block = WithoutMark(owner);
+  static void ReleaseBlock(void* block) {
     static_cast<PinnedValues*>(BlockRef::KeeperOf(block))->Release([block] {
       BlockRef::ReleaseLeaked(block);
     });
