@@ -6,14 +6,15 @@ import random
 import shutil
 import sys
 import tempfile
+from collections import Counter
 from pathlib import Path
 
 from harness.command_line import CommandLine, built_program, data_folder, prepare_run
 from harness.processes import BenchError
 from harness.report import progress
 from harness.resp import expect
-from job_counts import ACKNOWLEDGED, LOST, tables, total
-from libraries import LIBRARIES, RECEIPT_OPTIONS
+from job_counts import ACKNOWLEDGED, LOST, TWICE, tables, total, total_of
+from libraries import DEFAULT_QUEUES, LIBRARIES
 from namespaces import enter_namespaces
 from scenarios import SCENARIOS
 from trial import Trial
@@ -28,7 +29,7 @@ ENVIRONMENT = """environment (the defaults are the programs that `make job-queue
   BEACHDB_SEED     the seed for the order of the faults (random)
   VALKEY           the program valkey-server
   BULLMQ_MODULES   a node_modules folder with bullmq and ioredis
-  QUEUES_PYTHON    a Python interpreter with Celery, Huey and RQ
+  QUEUES_PYTHON    a Python interpreter with the packages of requirements.txt
   ARQ_PYTHON       a Python interpreter with arq
   DIR              the folder for the data and the logs, which are kept if the run fails (build)"""
 
@@ -36,14 +37,14 @@ ENVIRONMENT = """environment (the defaults are the programs that `make job-queue
 def parse_arguments() -> argparse.Namespace:
     parser = CommandLine(
         "scripts/check/job-queue-failover",
-        "Fails if BeachDB loses an acknowledged job. Prints Markdown tables.",
+        "Fails if BeachDB loses an acknowledged job, or repeats an element that is no job. Prints Markdown tables.",
         ENVIRONMENT,
     )
     parser.add_numbers(("rounds", 3, "number of times that each fault strikes; an outage happens once"))
     parser.add_argument("--scenarios", nargs="+", choices=list(SCENARIOS), default=["failovers"], help="(failovers)")
     parser.add_argument("--systems", nargs="+", choices=list(SERVERS), default=list(SERVERS), help="(all that apply)")
-    parser.add_argument("--queues", nargs="+", choices=list(LIBRARIES), default=list(LIBRARIES), help="(all)")
-    parser.add_argument("--no-receipts", action="store_true", help="start beachd without --job-queues")
+    parser.add_argument("--queues", nargs="+", choices=list(LIBRARIES), default=DEFAULT_QUEUES, help="(the first ten)")
+    parser.add_argument("--no-receipts", action="store_true", help="start beachd with --job-queues off")
     parser.add_argument("--keep", action="store_true", help="keep the data and the logs of a successful run")
     arguments = parser.parse()
     for name in arguments.scenarios:
@@ -52,18 +53,29 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
+def check_counts(trial: Trial) -> None:
+    for name in trial.queues:
+        if not LIBRARIES[name].may_lose:
+            expect(f"the number of lost jobs of {name}", total_of(trial.counts, name, LOST), 0)
+        if not LIBRARIES[name].may_repeat:
+            expect(f"the number of repeated elements of {name}", total_of(trial.counts, name, TWICE), 0)
+    tags = Counter(tag for path in trial.directory.glob("*.tags") for tag in path.read_text().split())
+    expect("the tasks of Celery that a receipt has repeated", [tag for tag, runs in tags.items() if runs > 1], [])
+
+
 def run_trial(arguments: argparse.Namespace, scenario: str, system: str, seed: int) -> tuple[Trial, bool]:
     """Returns the finished trial, and whether it has passed."""
     progress(f"{scenario} on {TITLES[system]}")
     directory = Path(tempfile.mkdtemp(prefix=f"job-queues.{scenario}.{system}.", dir=data_folder())).resolve()
-    options = [*(() if arguments.no_receipts else RECEIPT_OPTIONS), *arguments.beachd_options]
+    needed = [option for name in arguments.queues for option in LIBRARIES[name].beachd_options]
+    options = [*(["--job-queues", "off"] if arguments.no_receipts else needed), *arguments.beachd_options]
     trial = Trial(system, SERVERS[system], options, arguments.queues, arguments.rounds, random.Random(seed), directory)
     passed = True
     try:
         with trial.running:
             SCENARIOS[scenario].run(trial)
         if system != "valkey":
-            expect("the number of lost jobs", total(trial.counts, LOST), 0)
+            check_counts(trial)
     except (BenchError, OSError) as error:
         progress(f"job-queue-failover: {scenario} failed on {TITLES[system]}: {error}")
         passed = False

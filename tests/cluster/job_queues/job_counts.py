@@ -14,17 +14,18 @@ COLUMNS = ACKNOWLEDGED, LOST, TWICE, HELD, EXITS = "Acknowledged", "Lost", "Run 
 Counts = dict[tuple[str, str], Counter[str]]
 
 
-def _listed_jobs(client: Client, commands: Sequence[str]) -> Counter[int]:
+def _listed_jobs(client: Client, queue: str, commands: Sequence[str]) -> Counter[int]:
     values = [value for command in commands for value in client.call(*command.split())]
-    return Counter(int(match[1]) for value in values if (match := re.search(rb"job-(\d+)", value)))
+    job_id = re.compile(rb"job-%b-(\d+)" % queue.encode())
+    return Counter(int(match[1]) for value in values if (match := job_id.search(value)))
 
 
 def count_jobs(workload: Workload, client: Client) -> Counts:
     counts: Counts = defaultdict(Counter)
     for name, queue in workload.queues.items():
         library = LIBRARIES[name]
-        redelivered = _listed_jobs(client, library.redelivered)
-        held = queue.missing() & {*redelivered, *_listed_jobs(client, library.reported)}
+        redelivered = _listed_jobs(client, name, library.redelivered)
+        held = queue.missing() & {*redelivered, *_listed_jobs(client, name, library.reported)}
         lost = queue.missing() - held
         for job in sorted(queue.acknowledged):
             twice = queue.processed[job] + redelivered[job] > 1
@@ -39,6 +40,10 @@ def count_jobs(workload: Workload, client: Client) -> Counts:
 
 def total(counts: Counts, column: str) -> int:
     return sum(row[column] for row in counts.values())
+
+
+def total_of(counts: Counts, queue: str, column: str) -> int:
+    return sum(row[column] for (title, _), row in counts.items() if title == LIBRARIES[queue].title)
 
 
 def tables(systems: Mapping[str, Counts]) -> str:

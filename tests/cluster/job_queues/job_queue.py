@@ -27,10 +27,10 @@ class JobQueue:
         self._limit_file = directory / f"{name}.limit"
         self._offsets: dict[Path, int] = {}
 
-    def start(self) -> None:
+    def start(self, workers: int = WORKERS) -> None:
         self.allow(0)
         self._start_client("produce")
-        for _ in range(WORKERS):
+        for _ in range(workers):
             self._start_client("work")
 
     def stop(self) -> None:

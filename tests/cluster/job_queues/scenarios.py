@@ -1,15 +1,17 @@
 """Injects the faults of each scenario. A sleep in this file is the duration of a fault."""
 
+import json
 import re
 import shutil
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from harness.processes import BenchError, Node
 from harness.report import progress
 from harness.resp import Client, ReplyError, expect
 from harness.systems import NODES, BeachDb, Standalone, call
+from job_counts import TWICE, total_of
 from namespaces import run_tool
 from sentinel_clusters import ValkeyWithSentinel
 from server_links import ServerLinks
@@ -80,10 +82,13 @@ def resharding(trial: Trial) -> None:
     trial.finish(cluster, workload)
 
 
-def _returned_receipts(trial: Trial, node: Node) -> int:
+def _expect_no_second_run(trial: Trial, queues: Sequence[str]) -> None:
+    for name in queues:
+        expect(f"the number of jobs of {name} that ran twice", total_of(trial.counts, name, TWICE), 0)
+
+
+def _returned_receipts(node: Node) -> int:
     """Returns the number of receipts that the node has returned since its start."""
-    if "--job-queues" not in trial.beachd_options:
-        return 0
     if match := re.search(r"^receipts_returned:(\d+)", call(node, "INFO") or "", re.MULTILINE):
         return int(match[1])
     raise BenchError("INFO has no field receipts_returned")
@@ -96,13 +101,14 @@ def rolling_restart(trial: Trial) -> None:
     for _ in range(trial.rounds):
         for node in trial.random.sample(cluster.nodes, NODES):
             with workload.fault("restart"):
-                returned += _returned_receipts(trial, node)
+                returned += _returned_receipts(node)
                 node.stop()
                 node.start()
                 cluster.leader()
     trial.finish(cluster, workload)
-    returned += sum(_returned_receipts(trial, node) for node in cluster.nodes)
+    returned += sum(_returned_receipts(node) for node in cluster.nodes)
     expect("the number of returned receipts", returned, 0)
+    _expect_no_second_run(trial, ["celery-defaults"])
 
 
 def redeployment(trial: Trial) -> None:
@@ -112,8 +118,7 @@ def redeployment(trial: Trial) -> None:
         with workload.fault("redeployment"):
             workload.redeploy()
     trial.finish(cluster, workload)
-    if rq := workload.queues.get("rq"):
-        expect("the jobs of RQ that ran twice", [job for job, runs in rq.processed.items() if runs > 1], [])
+    _expect_no_second_run(trial, ["celery-defaults", "rq", "rq-one-queue"])
     # RQ drops a job if SIGTERM arrives just after its pop, so that receipt must return.
     logs = "".join(node.directory.with_suffix(".log").read_text() for node in cluster.nodes)
     expect("the queues to which jobs returned", re.findall(r"unconfirmed receipts? to '(?!rq:)(.*)'", logs), [])
@@ -146,10 +151,10 @@ def no_shard_leader(trial: Trial) -> None:
     trial.finish(cluster, workload)
 
 
-def _drain_disk(trial: Trial, queue: str, filler_key: str, free_mb: int) -> None:
+def _drain_disk(trial: Trial, queue: str, filler: Callable[[str], str], free_mb: int) -> None:
     """Shrinks the disks to `free_mb` of free space, and keeps them filled until `queue` has drained.
 
-    The server must soon refuse pushes to `filler_key`, because the backlog shrinks meanwhile.
+    The server must soon refuse the elements that `filler` makes of random text, because the backlog shrinks meanwhile.
     """
     if queue not in trial.queues:
         raise BenchError(f"this scenario needs the queue {queue}")
@@ -166,7 +171,7 @@ def _drain_disk(trial: Trial, queue: str, filler_key: str, free_mb: int) -> None
         with Client(port) as client:
             try:
                 while True:
-                    client.call("LPUSH", filler_key, trial.random.randbytes(FILLER_BYTES))
+                    client.call("LPUSH", "filler", filler(trial.random.randbytes(FILLER_BYTES).hex()))
             except ReplyError as error:
                 if "no space" not in error.text:
                     raise
@@ -186,12 +191,14 @@ def _drain_disk(trial: Trial, queue: str, filler_key: str, free_mb: int) -> None
 
 
 def full_disk(trial: Trial) -> None:
-    _drain_disk(trial, "sidekiq", "filler", MARGIN_MB + (0 if trial.system == "standalone" else LOW_SPACE_MB))
+    _drain_disk(trial, "sidekiq", str, MARGIN_MB + (0 if trial.system == "standalone" else LOW_SPACE_MB))
 
 
 def nearly_full_disk(trial: Trial) -> None:
-    # The server refuses pushes to a job queue before other writes. No worker takes jobs from this one.
-    _drain_disk(trial, "celery", "queue:filler", MARGIN_MB + 2 * LOW_SPACE_MB)
+    # The server refuses new jobs before other writes. No worker takes these.
+    _drain_disk(
+        trial, "celery", lambda text: json.dumps({"class": "Fill", "args": [text]}), MARGIN_MB + 2 * LOW_SPACE_MB
+    )
 
 
 @dataclass(frozen=True)

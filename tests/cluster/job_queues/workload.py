@@ -40,8 +40,8 @@ class Workload:
         self._feeder = threading.Thread(target=self._feed, daemon=True)
 
     def __enter__(self) -> Self:
-        for queue in self.queues.values():
-            queue.start()
+        for name, queue in self.queues.items():
+            queue.start(LIBRARIES[name].workers)
         self._feeder.start()
         return self
 
