@@ -12,7 +12,7 @@ SECTIONS = {
     "bullmq": "BullMQ's jobs per second, beside Redis",
     "scale": "the time of commands on a large collection, relative to a small one",
     "queues": "the rate, memory and disk space of a list, a sorted set and a stream that are used as queues",
-    "receipts": "the rate of BRPOP and the memory with job-queues, relative to a server without it",
+    "receipts": "the rate of BRPOP and the memory by default, relative to a server with job-queues off",
     "cold": "the memory and the write latency with collections of ten times the memory budget",
 }
 
