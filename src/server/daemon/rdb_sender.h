@@ -2,7 +2,7 @@
 //
 //   "$EOF:" mark "\r\n" file mark          (the mark is 40 random characters)
 //
-// Each transfer has a thread that reads one snapshot, or scans the shards of a sharded cluster. The
+// Each transfer has a thread that runs an export (see saving/node_export.h). The
 // thread hands one piece at a time to the connection and waits until that piece is taken, so a slow
 // client delays only its own transfer.
 #pragma once
@@ -52,7 +52,6 @@ class RdbTransfer {
   friend class RdbSender;
 
   Status WriteFile() EXCLUDES(mu_);
-  Result<std::uint64_t> WriteKeys(const rdb::ByteSink& sink);
   Status Offer(std::string_view bytes) EXCLUDES(mu_);
   void Finish(Status result) EXCLUDES(mu_);
 
