@@ -18,6 +18,12 @@
 
 namespace beachdb::rdb {
 
+// Returns whether a node with this string makes servers before Redis 8.8 and Valkey 9.1 abort. No
+// encoding of its length suits all servers (see docs/internals/formats/rdb.md).
+inline bool AbortsOlderServers(std::string_view text) {
+  return text.size() == 16'378 || text.size() == 2'097'146 || text.size() == 268'435'450;
+}
+
 class StreamNode {
  public:
   // Names and values alternate in `fields`. REQUIRES: `fields` is not empty, and IDs increase.

@@ -80,9 +80,6 @@ void Connection::Receive() {
   const Result<std::size_t> got = stream_->Read(std::span(loop_.bytes).first(most));
   if (!got.ok()) {
     input_ended_ = true;
-    // A worker that gives up on this connection may drop a job that it has popped on another.
-    if (ClientState() == OpenReceipts::Client::kKeptWaiting)
-      service_.jobs.refused_write.Note(loop_.now);
     dispatcher_.OnClientLeft();
     if (got.error().code() == Code::kShutDown) {
       if (receipts_ && phase_ == Phase::kOpen && !peer_lost_)
@@ -242,7 +239,7 @@ bool Connection::ContinueRuns() {
 bool Connection::BeginRuns() {
   for (int pipelines = 0; phase_ == Phase::kOpen && !rdb_; ++pipelines) {
     if (dispatcher_.has_ordered_run() || dispatcher_.runs() >= kUnorderedRunsMax) break;
-    const bool full = unsent() > Budget::kSmall && unsent() >= Window();
+    const bool full = unsent() > 0 && backlog() > Budget::kSmall && backlog() >= Window();
     if (full && !paused_) service_.metrics.paused.Add();
     paused_ = full;
     if (full) break;
@@ -255,7 +252,7 @@ bool Connection::BeginRuns() {
       break;
     }
     if (loop_.stopping_since && !dispatcher_.holds_replies_of(*pipeline_) &&
-        session_.CloseInsteadOfFailing(*pipeline_))
+        session_.CloseInsteadOfFailing(*pipeline_, pipeline_->next))
       continue;
     if ((paused_until_ != 0 || service_.pause.IsActive(loop_.now)) && IsPausedByAdmin()) break;
     if (peer_lost_ && (pipeline_->route == Route::kRead || pipeline_->route == Route::kScan)) {
@@ -269,6 +266,7 @@ bool Connection::BeginRuns() {
 }
 
 void Connection::OnComplete(const service::PipelineRef& pipeline) {
+  unsent_pops_.AddOpaqueElements(*pipeline, unsent());
   AfterRun(dispatcher_.OnComplete(*pipeline));
 }
 
@@ -302,7 +300,6 @@ void Connection::SetPausedUntil(std::uint64_t until) {
 // ---- workers of job queues ----------------------------------------------------------------------
 
 bool Connection::NoteRequestOfWorker() {
-  if (receipts_) receipts_->NoteStartOfJob(loop_.request.args);
   const service::CommandSpec* const spec = session_.WouldRun(loop_.request);
   if (spec == nullptr) return false;
   const service::Arguments args = loop_.request.args;
@@ -333,16 +330,20 @@ void Connection::CloseIfHeldPopIsDue() {
 }
 
 void Connection::TakeReceiptNews(service::ReceiptNews& news) {
-  if (!receipts_)
-    receipts_ = std::make_unique<OpenReceipts>(service_.jobs, loop_, loop_.confirmer, *stream_);
-  if (std::exchange(news.may_drop_jobs, false)) receipts_->Forget();
+  if (std::exchange(news.may_drop_jobs, false) && receipts_) receipts_->Forget();
   for (const ReceiptTicket& ticket : news.unwanted)
     loop_.confirmer.Add(ticket, Confirmer::Evidence::kReceived);
-  // Nothing can show that a client has got a reply after it has closed its side.
-  if (!input_ended_ && !peer_lost_) {
-    for (ReceiptTicket& ticket : news.replied) receipts_->Add(std::move(ticket), unsent());
-  }
   news.unwanted.clear();
+  if (peer_lost_) news.replied.clear();
+  for (ReceiptTicket& ticket : news.replied) {
+    if (!ticket.is_of_job()) {
+      unsent_pops_.AddMessage(std::move(ticket), unsent());
+    } else if (!input_ended_) {  // After a close, nothing can show that the client has got a job.
+      if (!receipts_)
+        receipts_ = std::make_unique<OpenReceipts>(service_.jobs, loop_, loop_.confirmer, *stream_);
+      receipts_->Add(std::move(ticket), unsent());
+    }
+  }
   news.replied.clear();
 }
 
@@ -369,6 +370,7 @@ void Connection::Send() {
     service_.metrics.info.Add(service::InfoCounters::Name::kWrites);
     sending_.Moved(*taken);
     if (receipts_) receipts_->OnWritten(*taken);
+    unsent_pops_.OnWritten(*taken);
     out_.Remove(*taken);
     if (*taken < bytes.size()) return;
     total += *taken;
@@ -411,13 +413,13 @@ bool Connection::Flush(net::Poller& poller) {
     Drop();
   const bool needs_space = paused_ || (invalidations_need_space_ && tracks());
   return phase_ == Phase::kOpen &&
-         ((needs_space && unsent() < Window()) || (rdb_needs_space_ && HasSpaceForRdb()) ||
-          (had_peer && peer_lost_));
+         ((needs_space && (unsent() == 0 || backlog() < Window())) ||
+          (rdb_needs_space_ && HasSpaceForRdb()) || (had_peer && peer_lost_));
 }
 
 void Connection::Account() {
   charge_.Set(sizeof *this + in_.capacity() + out_.memory_usage() + parser_.memory_usage() +
-              (receipts_ ? receipts_->memory_usage() : 0));
+              (receipts_ ? receipts_->memory_usage() : 0) + unsent_pops_.memory_usage());
   session_.activity().NoteBuffers(unparsed(), in_.capacity(), unsent(), charge_.bytes());
 }
 
@@ -465,6 +467,7 @@ bool Connection::Sweep() {
     EndWaits(service::WaitEnd::kTimeout);
   const bool must_poll = dispatcher_.Expire();
   if (DropIfStalled()) return true;
+  if (interest_.write && !peer_lost_) unsent_pops_.Sweep(loop_.now);
   const bool has_ended_receipts = receipts_ && receipts_->Sweep(ClientState());
   session_.CloseUnusedScans(loop_.now);
   if (tracks() && SweepTracking()) return true;

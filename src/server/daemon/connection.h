@@ -30,6 +30,7 @@
 #include <vector>
 
 #include "daemon/receipts/open_receipts.h"
+#include "daemon/receipts/unsent_pops.h"
 #include "net/network.h"
 #include "protocol/resp_parser.h"
 #include "service/dispatch/dispatcher.h"
@@ -120,6 +121,13 @@ class Connection {
   // transaction. A worker that asks for its next job has done so.
   bool DelaysStop() const;
   bool has_receipts() const { return receipts_ != nullptr && !receipts_->empty(); }
+  bool ReceiptsDelayStop() const { return receipts_ != nullptr && receipts_->delays_stop(); }
+
+  // Returns the stream if it must outlive the connection until the stop has saved, and otherwise
+  // null. REQUIRES: gone().
+  std::unique_ptr<net::Stream> TakeStreamOfShutdown() {
+    return session_.awaits_final_save ? std::move(stream_) : nullptr;
+  }
 
   bool gone() const { return phase_ == Phase::kGone; }
   bool shaking_hands() const { return shaking_hands_; }
@@ -190,6 +198,8 @@ class Connection {
   std::size_t Window();
   std::size_t unparsed() const { return in_.size() - parsed_; }
   std::size_t unsent() const { return out_.size(); }
+  // Returns the bytes that count against Window.
+  std::size_t backlog() const { return unsent() + unsent_pops_.memory_usage(); }
   // Returns whether a pipeline has left the connection, and has not come back yet.
   bool has_pending() const { return dispatcher_.runs() > 0; }
   // Returns whether the client has the replies to all the requests that it has sent completely.
@@ -201,7 +211,7 @@ class Connection {
 
   service::Service& service_;
   LoopState& loop_;
-  const std::unique_ptr<net::Stream> stream_;
+  std::unique_ptr<net::Stream> stream_;
   service::Session session_;
   service::Charge charge_;
   Phase phase_ = Phase::kOpen;
@@ -214,7 +224,8 @@ class Connection {
   bool holds_pop_ = false;  // true if the next request would take jobs, and is held back
   net::Interest interest_;
   std::uint64_t held_pop_ends_at_ = service::kForever;
-  std::unique_ptr<OpenReceipts> receipts_;  // It is null before the first receipt.
+  std::unique_ptr<OpenReceipts> receipts_;  // It is null before the first receipt of a job.
+  UnsentPops unsent_pops_{service_.jobs, loop_.confirmer};
 
   std::string in_;
   std::size_t parsed_ = 0;

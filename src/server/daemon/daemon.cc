@@ -50,6 +50,7 @@
 #include "service/auth/access_directives.h"
 #include "service/directives/directive_table.h"
 #include "service/errors.h"
+#include "service/saving/saves.h"
 #include "service/service.h"
 #include "service/time_units.h"
 #include "text/encodings.h"
@@ -283,8 +284,11 @@ class Daemon {
       logger().Warning(written.error().message());
     const auto announce_ready = [&] {
       announce("is ready");
-      // Programs that start a Redis for their tests wait for these words.
-      if (invocation_.starts_like_redis()) logger().Info("Ready to accept connections");
+      // Programs that start a Redis for their tests wait for these words, some with the star.
+      if (!invocation_.starts_like_redis()) return;
+      const char* const kind = access.tls ? "tls" : "tcp";
+      logger().Info(fmt::format("* Ready to accept connections {}",
+                                settings_.port == service::kPortOff ? "unix" : kind));
     };
     bool was_waiting = server_.is_in_lobby();
     was_waiting ? announce("waits for its peers") : announce_ready();
@@ -399,6 +403,10 @@ class Daemon {
                      const service::Settings& next) {
     for (const service::Setting* setting : changed) {
       if (!IsStoredOption(*setting)) settings_.*setting->number = next.*setting->number;
+    }
+    if (next.save_points.ToString() != loaded_.save_points.ToString()) {
+      settings_.save_points = next.save_points;
+      server_.service().saves->Wake();
     }
     if (const Status reloaded = server_.ReloadFlags(next); !reloaded.ok())
       logger().Warning("send SIGHUP again to store the flags: " + reloaded.error().message());

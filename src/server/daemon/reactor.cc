@@ -84,8 +84,9 @@ void Reactor::HoldPops() {
   });
 }
 
-void Reactor::Stop(std::function<void()> then) {
-  Post([this, then = std::move(then)] {
+void Reactor::Stop(AfterClients after, std::function<void()> then) {
+  Post([this, after, then = std::move(then)] {
+    outlives_clients_ = after == AfterClients::kKeepRunning;
     listeners_.clear();
     loop_.holds_pops = false;
     loop_.stopping_since = sweep_at_ = loop_.now;
@@ -99,7 +100,8 @@ void Reactor::Run() {
   // During shutdown, keep running until the connections of all reactors are closed, not only those
   // of this one. A client on another reactor may still publish a message, and its reply waits until
   // every reactor has handled that message.
-  while (!loop_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
+  while (!loop_.stopping_since || !connections_.empty() || service_.metrics.connections > 0 ||
+         outlives_clients_) {
     const std::span<const net::Poller::Ready> ready = Wait();
     loop_.now = service_.clock.MonotonicNanos();
     if (sweep_at_ != 0 && loop_.now > sweep_at_ + service::kSecond) loop_.stall.Note(loop_.now);
@@ -121,8 +123,9 @@ void Reactor::Run() {
 std::span<const net::Poller::Ready> Reactor::Wait() {
   const bool is_idle = !has_work_ && broadcasts_.empty();
   if (gathering_.pause() > 0 && is_idle) service_.clock.SleepNanos(gathering_.pause());
-  const std::uint64_t due = std::min(
-      {sweep_at_, timer_at_, deadlines_.empty() ? service::kForever : deadlines_.top().first});
+  const std::uint64_t due =
+      std::min({sweep_at_, timer_at_, loop_.confirmer.due(),
+                deadlines_.empty() ? service::kForever : deadlines_.top().first});
   const std::uint64_t nanos = std::min(
       {gathering_.timeout(), due - std::min(due, loop_.now), service_.tracking->NanosUntilDue()});
   const auto ready = poller_->Wait(FallAsleep(is_idle && nanos > 0) ? nanos : 0);
@@ -172,7 +175,13 @@ void Reactor::ProcessInbox() {
     std::swap(taken_inbox_, inbox_);
   }
   for (const service::PipelineRef& pipeline : taken_inbox_.pipelines) {
-    if (Connection* connection = Schedule(pipeline->connection)) connection->OnComplete(pipeline);
+    if (Connection* connection = Schedule(pipeline->connection);
+        connection != nullptr && !pipeline->abandoned()) {
+      connection->OnComplete(pipeline);
+    } else {
+      // No client gets these replies, so the temporary object puts their elements back.
+      UnsentPops(service_.jobs, loop_.confirmer).AddOpaqueElements(*pipeline, 0);
+    }
   }
   for (const std::function<void()>& task : taken_inbox_.tasks) task();
   taken_inbox_.pipelines.clear();
@@ -240,7 +249,7 @@ void Reactor::CheckDeadlines() {
 }
 
 std::uint64_t Reactor::StopDelay() const {
-  const auto has_receipts = [](const auto& entry) { return entry.second.has_receipts(); };
+  const auto has_receipts = [](const auto& entry) { return entry.second.ReceiptsDelayStop(); };
   // The last scripts get a second to run, and their confirmations get one to commit.
   if (!loop_.confirmer.idle() || std::ranges::any_of(connections_, has_receipts))
     return (OpenReceipts::kStopHoldSeconds + 2) * service::kSecond;
@@ -274,6 +283,9 @@ void Reactor::Flush() {
     }
     AwaitDeadline(*connection);
     if (!connection->gone()) continue;
+    if (std::unique_ptr<net::Stream> stream = connection->TakeStreamOfShutdown();
+        stream != nullptr && poller_->Watch(stream->descriptor(), connection->id(), {}).ok())
+      streams_of_shutdown_.push_back(std::move(stream));
     service_.metrics.connections.Subtract();
     connections_.erase(connection->id());
   }

@@ -71,7 +71,15 @@ class Reactor {
   // sweep has found them. The result is 0 if none of them delays the stop.
   std::uint64_t stop_delay() const { return stop_delay_; }
   // Begins the shutdown. `then` runs on the reactor's thread once the listeners are closed.
-  void Stop(std::function<void()> then = [] {});
+  // After kKeepRunning, the reactor serves the observers of shards until a further call.
+  enum class AfterClients : std::uint8_t { kExit, kKeepRunning };
+  void Stop(
+      AfterClients after = AfterClients::kExit, std::function<void()> then = [] {});
+  // Returns the streams of the clients whose SHUTDOWN waits for the save. They must be destroyed
+  // before the reactor. REQUIRES: Run has returned.
+  std::vector<std::unique_ptr<net::Stream>> TakeStreamsOfShutdown() {
+    return std::move(streams_of_shutdown_);
+  }
 
  private:
   // The work that other threads have queued for this reactor.
@@ -109,6 +117,8 @@ class Reactor {
   const Submit complete_;
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   AcceptHandler on_accept_;
+  std::vector<std::unique_ptr<net::Stream>> streams_of_shutdown_;
+  bool outlives_clients_ = false;
   bool accepts_paused_ = false;  // True from an accept error until the next periodic check (Sweep).
 
   LoopState loop_{service_};

@@ -1,6 +1,7 @@
 #include "daemon/server.h"
 
 #include <algorithm>
+#include <atomic>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "daemon/flag_keeper.h"
 #include "daemon/rdb_sender.h"
 #include "daemon/replica_workers.h"
+#include "daemon/saving/saver.h"
 #include "daemon/startup/copied_clock.h"
 #include "inspector/archive_search.h"
 #include "predecessor/takeover.h"
@@ -21,11 +23,13 @@
 #include "raft_store/set_aside.h"
 #include "replication/cluster_node.h"
 #include "replication/shards/replica_pools.h"
+#include "service/jobs/shard_jobs.h"
 #include "service/notify/key_events.h"
 #include "service/search/index_updates.h"
 #include "service/session/downloads.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/write/follow_guard.h"
+#include "service/write/low_space.h"
 #include "service/write/sequencer.h"
 #include "sharding/sharded_node.h"
 
@@ -88,11 +92,16 @@ Server::Server(service::Settings& settings, ServerContext context)
                node_ != nullptr ? static_cast<LogView&>(*node_) : context_.log, *this,
                context_.sink),
       sharding_(node_ != nullptr ? std::make_unique<sharding::ShardedNode>() : nullptr),
-      flag_keeper_(std::make_unique<FlagKeeper>(service_, context_.network)) {
+      flag_keeper_(std::make_unique<FlagKeeper>(service_, context_.network)),
+      saver_(std::make_unique<Saver>(service_, context_.network, redis_directory_, [this] {
+        return std::max(service::LowSpaceMark(service_.settings),
+                        node_ != nullptr ? node_->reserve_bytes() : 0);
+      })) {
   service_.cluster = node_.get();
   service_.sharding = sharding_.get();
   service_.routers = &routers_;
   service_.on_hazard = context_.on_hazard;
+  service_.load.serve_clients = std::bind_front(&Server::ServeDuringLoad, this);
   shard_.group = node_.get();
   if (!settings.archive.empty())
     archive_ = std::make_unique<ServerArchive>(shard_, context_.network, context_.open_store);
@@ -103,6 +112,7 @@ Server::Server(service::Settings& settings, ServerContext context)
 }
 
 Server::~Server() {
+  saver_->Stop();
   flag_keeper_->Stop();
   // Without a call of Stop, the reactors need not wait for the cluster to decide pending writes.
   if (node_ != nullptr) {
@@ -110,24 +120,26 @@ Server::~Server() {
     node_->StopThreads();
   }
   StopThreads();
+  reactors_.clear();
 }
 
 // Opens the listening sockets before the database. That way, no database is created if the port is
-// in use, and clients that connect during recovery wait instead of being refused.
+// in use, and clients that connect during recovery wait instead of being refused. A load of Redis's
+// files may take much longer, so it starts the reactors early, and they answer LOADING.
 Status Server::Start(const Access& access) {
   service::Settings& settings = service_.settings;
   net::Network& network = context_.network;
   ReplaceAccess(access);
-  ASSIGN_OR_RETURN(auto listeners, ListenOn(network, settings, settings.port));
+  ASSIGN_OR_RETURN(listeners_, ListenOn(network, settings, settings.port));
   ASSIGN_OR_RETURN(auto plain, ListenOn(network, settings, settings.plain_port));
-  std::ranges::move(plain, std::back_inserter(listeners));
+  std::ranges::move(plain, std::back_inserter(listeners_));
   if (node_ != nullptr) {
     ASSIGN_OR_RETURN(auto more, ListenOn(network, settings, settings.redis_cluster_port));
-    std::ranges::move(more, std::back_inserter(listeners));
+    std::ranges::move(more, std::back_inserter(listeners_));
   }
   if (!settings.unix_socket.empty()) {
     ASSIGN_OR_RETURN(
-        listeners.emplace_back(),
+        listeners_.emplace_back(),
         network.Listen({.path = settings.unix_socket, .mode = settings.access.socket_mode}));
   }
   RETURN_IF_ERROR(OpenDatabase());
@@ -135,26 +147,52 @@ Status Server::Start(const Access& access) {
     RemoveLeftoverCheckpoints(shard_);
     flag_keeper_->ApplyBeforeServing();
   }
-  do {
-    ASSIGN_OR_RETURN(auto poller, network.NewPoller());
-    reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
-                                                  std::bind_front(&Server::SubmitAll, this),
-                                                  std::bind_front(&Server::Complete, this)));
-  } while (reactors_.size() < settings.reactors);
-  RETURN_IF_ERROR(
-      reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::OnAccept, this)));
-  RETURN_IF_ERROR(StartWorkers());
+  const bool has_loaded = service_.load.is_running;
+  if (!has_loaded) RETURN_IF_ERROR(CreateReactorsAndPools());
   RETURN_IF_ERROR(StartCommitting());
   RETURN_IF_ERROR(StartSharding());
   RETURN_IF_ERROR(StartArchive());
   RETURN_IF_ERROR(StartSweeper());
-  rdb_sender_ = std::make_unique<RdbSender>(service_, network);
+  RETURN_IF_ERROR(saver_->Start());
+  service_.load.is_running = false;
+  if (has_loaded) {
+    WakeTimer();
+  } else {
+    RETURN_IF_ERROR(StartReactors());
+  }
+  return flag_keeper_->Start();
+}
+
+Status Server::ServeDuringLoad() {
+  RETURN_IF_ERROR(shard_.db.OpenPlaceholder());
+  RETURN_IF_ERROR(CreateReactorsAndPools());
+  return StartReactors();
+}
+
+Status Server::CreateReactorsAndPools() {
+  do {
+    ASSIGN_OR_RETURN(auto poller, context_.network.NewPoller());
+    reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
+                                                  std::bind_front(&Server::SubmitAll, this),
+                                                  std::bind_front(&Server::Complete, this)));
+  } while (reactors_.size() < service_.settings.reactors);
+  RETURN_IF_ERROR(
+      reactors_.front()->Listen(std::move(listeners_), std::bind_front(&Server::OnAccept, this)));
+  // The sweeper does not exist before the end of a load.
+  reactors_.front()->SetTimer([this](std::uint64_t now) {
+    return service_.load.is_running ? service::kForever : sweeper_->Tick(now);
+  });
+  return StartWorkers();
+}
+
+Status Server::StartReactors() {
+  rdb_sender_ = std::make_unique<RdbSender>(service_, context_.network);
   for (const auto& reactor : reactors_) {
     reactor->SetRdbSender(*rdb_sender_);
     ASSIGN_OR_RETURN(threads_.emplace_back(),
-                     network.Start("beachd-reactor", [&reactor] { reactor->Run(); }));
+                     context_.network.Start("beachd-reactor", [&reactor] { reactor->Run(); }));
   }
-  return flag_keeper_->Start();
+  return OkStatus();
 }
 
 Status Server::ReloadFlags(const service::Settings& settings) {
@@ -179,6 +217,7 @@ Status Server::OpenDatabase() {
       RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
       RETURN_IF_ERROR(service::LoadFollowState(shard_));
       RETURN_IF_ERROR(shard_.stored_options.Load());
+      RETURN_IF_ERROR(shard_.jobs->Load());
       RETURN_IF_ERROR(service::LoadIndexes(shard_));
       return service::LoadKeyEventState(shard_);
     }
@@ -296,7 +335,6 @@ Status Server::StartSweeper() {
   sweeper_.emplace(shard_, context_.network, nullptr, [this](service::PipelineRef pipeline) {
     WorkersFor(service::Route::kWrite).Add({&pipeline, 1});
   });
-  reactors_.front()->SetTimer(std::bind_front(&Sweeper::Tick, &*sweeper_));
   return sweeper_->Start();
 }
 
@@ -322,19 +360,43 @@ void Server::ReplaceAccess(const Access& access) {
   metrics.peer_ca_expiry = peers.tls_server ? peers.tls_server->AuthorityExpiry() : 0;
 }
 
+// The first reactor accepts all connections, so it stops first. Otherwise it could hand a
+// connection to a reactor that has already exited.
+void Server::StopReactors(Reactor::AfterClients after, std::function<void()> then) {
+  if (reactors_.empty()) return;
+  reactors_.front()->Stop(after, [this, after, then = std::move(then)] {
+    for (std::size_t i = 1; i < reactors_.size(); ++i) reactors_[i]->Stop(after);
+    then();
+  });
+}
+
+Status Server::SaveAfterLastClient() {
+  const auto accepts = std::make_shared<std::atomic<bool>>(true);
+  StopReactors(Reactor::AfterClients::kKeepRunning, [accepts] { *accepts = false; });
+  while (*accepts || service_.metrics.connections > 0)
+    service_.clock.SleepNanos(service::kMillisecond);
+  return saver_->SaveAtStop();
+}
+
+void Server::AnswerShutdown(const Status& saved) {
+  std::string reply;
+  if (!saved.ok()) {
+    protocol::Reply(reply, protocol::Dialect::kResp2)
+        .Failure(service::InvalidArgument("the server has stopped, but its save has failed: " +
+                                          saved.error().message()));
+  }
+  for (const auto& reactor : reactors_) {
+    for (const auto& stream : reactor->TakeStreamsOfShutdown()) SendRefusal(*stream, reply);
+  }
+}
+
 void Server::StopThreads(const std::function<void()>& after_clients) {
   service_.stopping = true;  // Closing scans then submit nothing (see shard_snapshots.h).
   if (node_ != nullptr) {
     node_->CancelAdministration();
     sharding_->CancelAdministration();
   }
-  // The first reactor accepts all connections, so it stops first. Otherwise it could hand a
-  // connection to a reactor that has already exited.
-  if (!reactors_.empty()) {
-    reactors_.front()->Stop([this] {
-      for (std::size_t i = 1; i < reactors_.size(); ++i) reactors_[i]->Stop();
-    });
-  }
+  StopReactors(Reactor::AfterClients::kExit);
   threads_.clear();
   rdb_sender_.reset();
   sweeper_.reset();
@@ -356,7 +418,6 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
   if (node_ != nullptr) node_->Close();
   unbounded_workers_.reset();
   if (service_.shard_view() != nullptr) service_.PublishShardView(nullptr);
-  reactors_.clear();
 }
 
 Status Server::Stop(const std::function<void()>& before_closing) {
@@ -370,7 +431,11 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   };
   while (std::ranges::any_of(reactors_, delays_stop))
     service_.clock.SleepNanos(service::kMillisecond);
+  saver_->Stop();
+  const bool saves = service_.saves->SavesAtStop();
+  Status saved;
   if (node_ != nullptr) {
+    if (saves) saved = SaveAfterLastClient();
     node_->BeginHandOver();
     sharding_->HandOver();
     node_->HandOver();
@@ -383,12 +448,16 @@ Status Server::Stop(const std::function<void()>& before_closing) {
     archive_->UploadRest();
   });
   before_closing();
+  if (saves && node_ == nullptr) saved = saver_->SaveAtStop();
   const Status replicas_closed = sharding_ != nullptr ? sharding_->CloseDatabases() : OkStatus();
   const std::shared_ptr<Db> db = shard_.db.Current();
   // Sync the WAL explicitly. Close normally makes all writes durable by flushing the memtables, but
   // it cannot flush when the disk is full.
   const Status synced = db->SyncWal();
-  RETURN_IF_ERROR(db->Close());
+  const Status closed = db->Close();
+  AnswerShutdown(saved);
+  reactors_.clear();
+  RETURN_IF_ERROR(closed);
   RETURN_IF_ERROR(replicas_closed);
   return synced;
 }

@@ -34,6 +34,7 @@
 #include "net/network.h"
 #include "net/tls.h"
 #include "peers/peer_identity.h"
+#include "predecessor/redis_directory.h"
 #include "raft_store/entry.h"
 #include "routing/shard_router.h"
 #include "server_base/slots.h"
@@ -57,6 +58,7 @@ class ArchiveSearch;
 namespace beachdb::server {
 
 class FlagKeeper;
+class Saver;
 
 // The dependencies of a server, which tests can replace with simulated ones. They must outlive the
 // server.
@@ -106,7 +108,8 @@ class Server final : private service::Host {
   // Shuts the server down gracefully. The server reports that it is not ready, and keeps serving
   // for drain-time. It gives the workers of job queues up to a second to record their jobs. A
   // cluster's node then hands over each leadership. The server then refuses new requests, finishes
-  // the running ones, uploads them to the archive, and syncs and closes the database.
+  // the running ones, uploads them to the archive, and syncs and closes the database. It also
+  // writes dbfilename if the stop saves (see Saves::SavesAtStop), but that failure is only logged.
   // `before_closing` runs just before the sync, and must stop all other users of it.
   Status Stop(const std::function<void()>& before_closing = [] {});
 
@@ -140,6 +143,9 @@ class Server final : private service::Host {
   service::ProcessUsage Usage() override { return context_.usage(); }
 
   Status OpenDatabase() EXCLUDES(mu_);
+  Status ServeDuringLoad();
+  Status CreateReactorsAndPools();
+  Status StartReactors();
   Status StartWorkers();
   Status StartCommitting();
   Status StartSharding() EXCLUDES(mu_);
@@ -149,6 +155,11 @@ class Server final : private service::Host {
   service::PipelineQueue* QueueOf(const service::Pipeline& pipeline);
   void SubmitAll(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);
+  void StopReactors(Reactor::AfterClients after, std::function<void()> then = [] {});
+  // Closes all connections, and saves while the node still takes part in its cluster.
+  Status SaveAfterLastClient();
+  // Closes the connections whose SHUTDOWN has waited for the save, and tells them of its failure.
+  void AnswerShutdown(const Status& saved);
   // `after_clients` runs when the last client has its reply, and the commit path still works.
   void StopThreads(const std::function<void()>& after_clients = [] {});
   Reactor& ReactorOf(std::uint64_t connection) { return *reactors_[connection % reactors_.size()]; }
@@ -169,6 +180,7 @@ class Server final : private service::Host {
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);
   // The node's transport and channels use copies of these contexts, which share their certificates.
   cluster::PeerSecurity peer_security_ GUARDED_BY(mu_);
+  std::vector<std::unique_ptr<net::Listener>> listeners_;  // until the first reactor takes them
   std::vector<std::unique_ptr<Reactor>> reactors_;
   // The worker threads for each kind of command, indexed by Route. Route::kSession has no entry,
   // because its commands run on the reactors.
@@ -176,6 +188,8 @@ class Server final : private service::Host {
   std::optional<Workers> unbounded_workers_;
   std::optional<Sweeper> sweeper_;
   const std::unique_ptr<FlagKeeper> flag_keeper_;
+  predecessor::RedisDirectory redis_directory_{service_};
+  const std::unique_ptr<Saver> saver_;
   std::unique_ptr<RdbSender> rdb_sender_;
   std::vector<std::unique_ptr<net::Thread>> threads_;  // the threads of the reactors
 };

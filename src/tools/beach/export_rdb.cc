@@ -14,6 +14,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "rdb/reader.h"
+#include "rdb/stream_node.h"
 #include "rdb_keys/write_keyspace.h"
 #include "rdb_keys/write_scanned_keyspace.h"
 #include "rdb_keys/write_value.h"
@@ -180,13 +181,10 @@ Status RdbExportChecks::AddIndex() {
       "omit --for if the file is for BeachDB");
 }
 
-// No encoding of these lengths suits all servers (see docs/internals/formats/rdb.md).
 Result<bool> RdbExportChecks::CheckStreamRow(std::uint64_t database, std::string_view key,
                                              types::Row row) {
   if (row[0] != "entry") return true;
-  const auto found = std::ranges::find_if(row, [](std::string_view text) {
-    return text.size() == 16'378 || text.size() == 2'097'146 || text.size() == 268'435'450;
-  });
+  const auto found = std::ranges::find_if(row, rdb::AbortsOlderServers);
   if (found == row.end()) return true;
   RETURN_IF_ERROR(consent_.Ask(
       fmt::format("the entry {} of the stream '{}' in database {} has a string of exactly {} "

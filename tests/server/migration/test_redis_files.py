@@ -149,11 +149,8 @@ class TakeoverTest(MigrationTest):
         self.assertIn("starts without a database", (self.work / "node0.sock.log").read_text())
 
     def test_the_habits_of_redis_get_advice(self) -> None:
-        target = self.beachd("beachd-data")
+        self.beachd("beachd-data")
         self.assertIn("beachd-data does", self.beach("--db", self.work, "export", "keys.rdb", code=2))
-        target("BGSAVE")
-        log = self.work / "beachd-data.sock.log"
-        wait_until("the server has warned", lambda: "write no RDB file" in log.read_text())
 
     def test_a_load_survives_signals_and_reaches_the_archive(self) -> None:
         source = self.redis("redis", "--appendonly", "yes")

@@ -22,7 +22,7 @@ ours/valkey-server first.conf --include <(echo 'maxclients 70') - <<< 'slowlog-l
 server=$!
 await_line log "Ready to accept connections"
 check "no port is open" "* port=off http-port=off *" grep 'is ready' log
-check "one line names the ignored directives" "*writes stay durable*: hz, save" grep 'tune Redis' log
+check "one line names the ignored directives" "*writes stay durable*: hz" grep 'tune Redis' log
 printf '%s\n' 'hz 30' 'timeout 700' 'tls-auth-clients no' >> first.conf
 kill -HUP "$server"
 await_line log reloaded

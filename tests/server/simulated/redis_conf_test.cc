@@ -31,8 +31,8 @@ TEST_F(RedisConfTest, EveryRowIsFoundAndAcceptsTheValueThatItShows) {
     SCOPED_TRACE(spec.name);
     EXPECT_EQ(service::FindDirective(spec.name), &spec);
     EXPECT_TRUE(spec.alias.empty() || service::FindDirective(spec.alias) == &spec);
-    const bool has_effect =
-        spec.option != nullptr || service::IsAccessDirective(spec.name) || spec.name == "include";
+    const bool has_effect = spec.option != nullptr || service::IsAccessDirective(spec.name) ||
+                            spec.name == "include" || spec.name == "save";
     EXPECT_EQ(has_effect, spec.treatment == DirectiveSpec::Class::kHonoured);
     EXPECT_TRUE(!service::FindSetting(spec.name).ok() ||
                 (spec.option != nullptr && spec.name == spec.option))
@@ -44,6 +44,15 @@ TEST_F(RedisConfTest, EveryRowIsFoundAndAcceptsTheValueThatItShows) {
     EXPECT_EQ(DirectiveValue(settings, spec), value);
     EXPECT_THAT(settings.warnings, testing::IsEmpty());
   }
+}
+
+TEST_F(RedisConfTest, SavePointsAddUpAndDefaultToThoseOfRedis) {
+  const auto points = [](const Words& words) { return Load(words)->save_points.ToString(); };
+  EXPECT_EQ(points({}), "");
+  EXPECT_EQ(points({Write("redis.conf", "")}), "3600 1 300 100 60 10000");
+  const std::string file = Write("redis.conf", "save 900 1\nsave 300 10");
+  EXPECT_EQ(points({file, "--save", "60", "5"}), "900 1 300 10 60 5");
+  EXPECT_EQ(points({file, "--save", ""}), "");
 }
 
 TEST_F(RedisConfTest, ValuesHaveTheMeaningThatRedisGivesThem) {

@@ -22,7 +22,7 @@ struct WriteKind {
 constexpr WriteKind kWriteKinds[] = {
     {"INCR n", false, true, true},       {"INCR n", true, true, false},
     {"DEL nothing", false, false, true}, {"DEL nothing", true, false, false},
-    {"WATCH w", false, false, false},    {"SAVE", true, false, true}};
+    {"WATCH w", false, false, false},    {"WAITAOF 1 0 0", true, false, true}};
 using Mix = std::vector<WriteKind>;
 
 // Returns all sequences of `length` writes.
@@ -77,7 +77,7 @@ SIM_TEST(SyncTest, WithinATurnOneDurableWriteInAnyPositionCausesOneSync) {
       may_sync = may_sync || kind.syncs;
     }
     if (!changed || must_sync != may_sync) continue;
-    blocker.Ask("SAVE");
+    blocker.Ask("WAITAOF 1 0 0");
     const std::uint64_t before = db().GetStats().wal_syncs;
     BlockWrites(*this, blocker);
     for (std::size_t i = 0; i < mix.size(); ++i) {
@@ -93,13 +93,11 @@ SIM_TEST(SyncTest, WithinATurnOneDurableWriteInAnyPositionCausesOneSync) {
 
 SIM_TEST(SyncTest, EveryCommandThatPromisesASyncMakesBufferedWritesSurviveAPowerCut) {
   int count = 0;
-  for (const std::string sync : {"SAVE", "BGSAVE", "WAITAOF 1 0 0", "MULTI\nSAVE\nEXEC",
+  for (const std::string sync : {"SAVE", "BGSAVE", "WAITAOF 1 0 0", "MULTI\nWAITAOF 1 0 0\nEXEC",
                                  "BEACH.DURABILITY SYNC\nSETNX n 0"}) {
     RespClient client = ConnectAfter(*this, "BEACH.DURABILITY BUFFERED\nINCR n\nSET other 1");
-    EXPECT_EQ(InfoField(client, "rdb_changes_since_last_save"), "2") << sync;
     client.Ask("WATCH w");
     client.Ask(sync);
-    EXPECT_EQ(InfoField(client, "rdb_changes_since_last_save"), "0") << sync;
     CutPower();
     EXPECT_EQ(Ask("INCRBY n 0"), std::to_string(++count)) << sync;
   }

@@ -58,6 +58,8 @@ class ClusterNode final : public GroupNode {
 
   // Returns the watches that the root's children continue. Call it once, after seal() has a value.
   std::vector<OpenWatch> TakeOpenWatches() { return shared().sequencer.open_watches.Take(); }
+  // Returns the free disk space that all replicas of this node need, or 0 if it is not known yet.
+  std::uint64_t reserve_bytes() const { return shared().loop.reserve_bytes; }
   SharedLinks& links() { return links_; }
   Watchdog& watchdog() { return watchdog_; }
   // The next four functions ask the root's leader once, and do not block. The caller repeats a call

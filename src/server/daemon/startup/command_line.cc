@@ -49,6 +49,18 @@ void TakeDirectiveValues(CommandWords& words, Directive& flag) {
   if (flag.values.empty() && flag.name == "save") flag.values.emplace_back();
 }
 
+// Recognizes the command line that `--requirepass $UNSET --appendonly yes` expands to.
+Status CheckForOmittedValue(const Directive& flag) {
+  if (flag.values.size() < 2 || !flag.values.front().starts_with("--")) return OkStatus();
+  const std::string name = flag.values.front().substr(2);
+  if (service::FindDirective(name) == nullptr && !service::FindSetting(name).ok())
+    return OkStatus();
+  return InvalidArgument(fmt::format(
+      "--{}: the value is missing before the next flag: is it in an unset variable? Set that "
+      "variable, or remove this flag",
+      flag.name));
+}
+
 // Takes one flag with its values. Its first argument is "--name", "--name=value" or "--name value".
 Result<Directive> TakeFlag(CommandWords& words) {
   constexpr std::string_view kNameCharacters =
@@ -76,6 +88,7 @@ Result<Directive> TakeFlag(CommandWords& words) {
     flag.values.emplace_back(has_value ? TakeArgument(words) : "yes");
   }
   if (is_directive) TakeDirectiveValues(words, flag);
+  if (is_directive) RETURN_IF_ERROR(CheckForOmittedValue(flag));
   if (flag.values.size() > 1 && flag.values.back().ends_with(".conf") && flag.name != "user" &&
       flag.name != "include")
     return InvalidArgument(fmt::format("--{}: a redis.conf must precede the flags", name));
@@ -104,7 +117,8 @@ Result<Invocation> ParseInvocation(std::span<const std::string_view> words,
                                    std::string_view program) {
   // An image whose entry point is beachd passes a whole command of Redis as arguments.
   if (!words.empty() && IsRedisProgram(words.front())) program = TakeArgument(words);
-  Invocation invocation{.has_redis_name = IsRedisProgram(program)};
+  Invocation invocation{.has_redis_name = IsRedisProgram(program),
+                        .has_valkey_name = program.ends_with("valkey-server")};
   if (const char* file = std::getenv("BEACHD_CONFIG")) invocation.toml_file = file;
   while (!words.empty()) {
     if (const auto action = ActionOf(words.front())) {

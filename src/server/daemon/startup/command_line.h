@@ -19,6 +19,7 @@ struct Invocation {
 
   Action action = Action::kServe;
   bool has_redis_name = false;  // redis-server or valkey-server
+  bool has_valkey_name = false;
   std::string toml_file;
   std::vector<std::string> redis_files;  // "-" stands for standard input
   std::vector<Directive> flags;

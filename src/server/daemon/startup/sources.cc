@@ -67,9 +67,11 @@ class SourceReader {
 
     RETURN_IF_ERROR(ApplyDefaults());
     RETURN_IF_ERROR(ApplyTomlFile());
-    for (const Directive& line : lines) RETURN_IF_ERROR(Apply(line).WithContext(line.origin));
+    RETURN_IF_ERROR(ApplyEach(lines));
     RETURN_IF_ERROR(ApplyVariables());
-    for (const Directive& flag : flags) RETURN_IF_ERROR(Apply(flag).WithContext(flag.origin));
+    RETURN_IF_ERROR(ApplyEach(flags));
+    if (invocation_.starts_like_redis() && !settings_.save_points.is_given())
+      RETURN_IF_ERROR(settings_.save_points.Append(service::SavePoints::kDefaultOfRedis));
     RETURN_IF_ERROR(CheckUnitOfMaxmemory());
     if (settings_.dir.empty()) return InvalidArgument("the option dir must not be empty");
     RETURN_IF_ERROR(PlaceDatabase(settings_, dir_source_, image_dir_));
@@ -78,6 +80,8 @@ class SourceReader {
 
  private:
   Status ApplyDefaults() {
+    settings_.starts_like_redis = invocation_.starts_like_redis();
+    settings_.has_valkey_name = invocation_.has_valkey_name;
     if (invocation_.starts_like_redis()) {
       settings_.bind = "* -::*";
       // The default image demands a password with every command. The other one names its mode.
@@ -146,6 +150,22 @@ class SourceReader {
       if (value.empty()) continue;
       RETURN_IF_ERROR(Set(setting, value).WithContext(variable + ": "));
       if (setting.text == &Settings::dir) dir_source_ = DirSource::kOption;
+    }
+    return OkStatus();
+  }
+
+  // The lists of job-queues add up within one source, and replace those of an earlier source.
+  Status ApplyEach(std::vector<Directive> directives) {
+    bool has_queues = false;
+    for (Directive& given : directives) {
+      const Result<const Setting*> option = service::FindSetting(given.name);
+      if (option.ok() && (*option)->text == &Settings::job_queues && given.values.size() == 1) {
+        std::string& list = given.values.front();
+        const std::string& earlier = settings_.job_queues;
+        if (std::exchange(has_queues, true) && !list.empty() && !earlier.empty() && list != earlier)
+          list.insert(0, earlier + ",");
+      }
+      RETURN_IF_ERROR(Apply(given).WithContext(given.origin));
     }
     return OkStatus();
   }

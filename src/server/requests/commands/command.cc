@@ -152,7 +152,8 @@ FlagWords CategoriesOf(const CommandDescription& command) {
     const auto add = [&](std::string_view names, std::string_view words) {
       for (const std::string_view name : SplitFlags(names)) categories[name] = SplitFlags(words);
     };
-    add("bgsave config|get module|list psync replconf save sync", "@admin @slow @dangerous");
+    add("bgrewriteaof bgsave config|get module|list psync replconf save sync",
+        "@admin @slow @dangerous");
     add("lastsave role", "@admin @fast @dangerous");
     add("client|no-evict", "@admin @connection @slow @dangerous");
     add("command", "@connection @slow");

@@ -18,6 +18,7 @@
 #include "service/directives/directive_values.h"
 #include "service/errors.h"
 #include "service/eviction/bounded_cache.h"
+#include "service/saving/saves.h"
 #include "service/session/session.h"
 #include "service/stored_options.h"
 
@@ -38,6 +39,10 @@ std::string OptionInForce(const Call& call, const Setting& setting) {
 std::optional<std::string> ShownDirective(const Call& call, const DirectiveSpec& directive) {
   const std::string_view name = directive.name;
   if (name == "maxclients") return std::to_string(call.service.ConnectionsMax());
+  if (name == "save") return call.service.settings.save_points.ToString();
+  if (name == "dbfilename") return call.service.settings.dbfilename;
+  // Backup jobs look for dbfilename in this directory.
+  if (name == "dir" && call.user().admin) return call.service.saves->directory();
   if (name == "cluster-enabled") return call.in_redis_cluster_mode() ? "yes" : "no";
   if (name == kEventsOption) return FormatEventClasses(call.shard().keyspace_events);
   if (name == "port" || IsAccessDirective(name)) {
@@ -123,6 +128,7 @@ class ConfigChange {
  public:
   explicit ConfigChange(Call& call) : call_(call) {
     next_.max_request_size = call.service.settings.max_request_size;
+    next_.cluster = call.service.settings.cluster;
   }
 
   Status Add(std::string_view name, const std::string& value) {
@@ -158,6 +164,14 @@ class ConfigChange {
           fmt::format("{} was changed to {} with CONFIG SET by user {}", setting->name,
                       value.empty() ? "an empty value" : value, call_.user().name));
     }
+    if (next_.save_points.is_given()) {
+      call_.AfterCommit([&service = call_.service, points = next_.save_points] {
+        service.settings.save_points = points;
+        service.saves->Wake();
+      });
+      Log(LogLevel::kInfo, fmt::format("save was changed to '{}' with CONFIG SET by user {}",
+                                       next_.save_points.ToString(), call_.user().name));
+    }
     GivenValues& ignored = call_.service.settings.ignored;
     for (const auto& given : next_.ignored.All()) {
       const std::string_view name = given.first;
@@ -192,9 +206,9 @@ class ConfigChange {
 
     const std::uint64_t request_size = next_.max_request_size;
     RETURN_IF_ERROR(ApplyDirective(next_, directive, std::span(&value, 1)));
-    if (option == nullptr) return OkStatus();
-    // These two only affect the first load, but Redis's clients may set them at any time.
-    if (name == "appendonly" || name == "aof-load-truncated") {
+    if (option == nullptr) return CheckRequiredReplicas(next_);
+    // These only affect the first load, but Redis's clients may set them at any time.
+    if (name == "appendonly" || name.starts_with("aof-load-")) {
       next_.ignored.Set(name, value);
       return OkStatus();
     }

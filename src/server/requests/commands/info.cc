@@ -19,6 +19,7 @@
 #include "service/call.h"
 #include "service/eviction/bounded_cache.h"
 #include "service/notify/tracking.h"
+#include "service/saving/saves.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -130,8 +131,22 @@ std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& basel
   return lines;
 }
 
-// Returns the Persistence section of INFO, using Redis's field names. The aof_* fields describe the
-// WAL, and the rdb_* fields describe the SSTables.
+std::string LoadingLines(const Service& service) {
+  const LoadProgress& load = service.load;
+  if (!load.is_running) return "loading:0\r\n";
+  const std::uint64_t began = load.began_micros, total = load.total_bytes;
+  const std::uint64_t loaded = std::min<std::uint64_t>(load.loaded_bytes, total);
+  const double share = loaded == 0 ? 0 : static_cast<double>(loaded) / static_cast<double>(total);
+  const double seconds =
+      static_cast<double>(std::max(service.clock.WallMicros(), began) - began) / 1e6;
+  return fmt::format(
+      "loading:1\r\nloading_start_time:{}\r\nloading_total_bytes:{}\r\nloading_rdb_used_mem:0\r\n"
+      "loading_loaded_bytes:{}\r\nloading_loaded_perc:{:.2f}\r\nloading_eta_seconds:{:.0f}\r\n",
+      began / 1'000'000, total, loaded, 100 * share, loaded == 0 ? 1 : seconds / share - seconds);
+}
+
+// Returns the Persistence section of INFO, using Redis's field names. The rdb_* fields describe the
+// file dbfilename, and aof_last_write_status describes the WAL.
 std::string PersistenceLines(const Service& service, const Stats& stats) {
   const Shard& shard = service.shard();
   bool tables_work = stats.background_error.empty();
@@ -140,13 +155,16 @@ std::string PersistenceLines(const Service& service, const Stats& stats) {
     tables_work = tables_work && each->health.halted().ok();
     writes_work = writes_work && each->health.writes_work();
   }
+  const Saves::Report saves = service.saves->report();
   return fmt::format(
-      "loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:{}\r\n"
-      "rdb_bgsave_in_progress:0\r\nrdb_last_save_time:{}\r\nrdb_last_bgsave_status:{}\r\n"
-      "aof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"
+      "{}async_loading:0\r\nrdb_changes_since_last_save:{}\r\n"
+      "rdb_bgsave_in_progress:{:d}\r\nrdb_last_bgsave_status:{}\r\n"
+      "aof_enabled:1\r\naof_rewrite_in_progress:{:d}\r\naof_rewrite_scheduled:0\r\n"
       "aof_last_write_status:{}\r\n{}",
-      std::uint64_t{service.metrics.changes_since_sync}, std::uint64_t{service.last_save},
-      tables_work ? "ok" : "err", writes_work ? "ok" : "err", ArchiveInfoLines(shard));
+      LoadingLines(service), saves.changes, saves.is_in_progress,
+      tables_work && saves.consecutive_failures == 0 ? "ok" : "err",
+      saves.is_in_progress && service.settings.appendonly == kAppendOnlyYes,
+      writes_work ? "ok" : "err", ArchiveInfoLines(shard));
 }
 
 std::string RateLines(const Service& service) {

@@ -13,6 +13,7 @@
 #include "base/strings.h"
 #include "rdb_keys/stored_libraries.h"
 #include "reports/node_stats.h"
+#include "service/saving/saves.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -143,15 +144,26 @@ void AddPersistenceFields(const Service& service, InfoLines& lines) {
   lines.Add("rdb_saves", service.metrics.info.Of(InfoCounters::Name::kSaves));
   lines.Add("rdb_last_load_keys_loaded", std::uint64_t{service.metrics.info.keys_loaded});
   lines.Add("rdb_last_load_keys_expired", std::uint64_t{service.metrics.info.keys_expired_at_load});
-  for (const char* name : {"rdb_last_bgsave_time_sec", "rdb_current_bgsave_time_sec",
-                           "aof_last_rewrite_time_sec", "aof_current_rewrite_time_sec"})
-    lines.Add(name, -1);
-  lines.Add("aof_last_bgrewrite_status", "ok");
+  // With appendonly yes, each save also rewrites the append-only files.
+  const Saves::Report saves = service.saves->report();
+  const Saves::Report rewrites =
+      service.settings.appendonly == kAppendOnlyYes ? saves : Saves::Report();
+  const auto add_seconds = [&lines](const char* name, std::optional<std::uint64_t> seconds) {
+    lines.Add(name, seconds ? static_cast<std::int64_t>(*seconds) : -1);
+  };
+  add_seconds("rdb_last_bgsave_time_sec", saves.last_seconds);
+  add_seconds("rdb_current_bgsave_time_sec", saves.current_seconds);
+  add_seconds("aof_last_rewrite_time_sec", rewrites.last_seconds);
+  add_seconds("aof_current_rewrite_time_sec", rewrites.current_seconds);
+  lines.Add("aof_last_bgrewrite_status", rewrites.consecutive_failures == 0 ? "ok" : "err");
+  lines.Add("aof_rewrites_consecutive_failures", rewrites.consecutive_failures);
+  lines.Add("aof_rewrites", service.settings.appendonly == kAppendOnlyYes
+                                ? service.metrics.info.Of(InfoCounters::Name::kSaves)
+                                : 0);
   lines.AddZeros({"current_cow_peak", "current_cow_size", "current_cow_size_age",
                   "current_fork_perc", "current_save_keys_processed", "current_save_keys_total",
-                  "rdb_saves_consecutive_failures", "rdb_last_cow_size", "aof_rewrites",
-                  "aof_rewrites_consecutive_failures", "aof_last_cow_size",
-                  "module_fork_in_progress", "module_fork_last_cow_size"});
+                  "rdb_last_cow_size", "aof_last_cow_size", "module_fork_in_progress",
+                  "module_fork_last_cow_size"});
 }
 
 void AddStatsFields(const Service& service, InfoLines& lines) {

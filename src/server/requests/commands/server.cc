@@ -1,15 +1,13 @@
-// Implements the commands that control the server, such as SAVE, WAIT and SHUTDOWN.
+// Implements the commands that concern the whole server, such as TIME, WAIT and ROLE.
 #include <algorithm>
 #include <optional>
 #include <string>
 
 #include "base/try.h"
-#include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
-#include "service/session/session.h"
 
 namespace beachdb::service {
 namespace {
@@ -20,21 +18,6 @@ Status Time(Call& call) {
                            .Bytes(std::to_string(micros / 1'000'000))
                            .Bytes(std::to_string(micros % 1'000'000)));
 }
-
-// Runs SAVE and BGSAVE by syncing the WAL. This matters only for writes that clients sent in
-// BUFFERED mode, because all other writes are synced before they are acknowledged.
-Status Save(Call& call) {
-  if (call.args.size() > (call.Is(1, "schedule") ? 2 : 1)) return SyntaxError();
-  if (!call.service.has_warned_of_save.exchange(true)) {
-    call.service.logger.Warning(
-        "SAVE and BGSAVE write no RDB file, so a job that copies dump.rdb gets outdated data; use "
-        "`redis-cli --rdb` or `beach backup create`");
-  }
-  call.reply.Word(call.command.spec->name == "save" ? "OK" : "Background saving started");
-  return call.Write({Change::What::kSync});
-}
-
-Status LastSave(Call& call) { return call.ReplyInteger(call.service.last_save); }
 
 Status CheckWaitTimeout(const Call& call) {
   const std::optional<std::int64_t> timeout = protocol::ParseInteger(call.args.back());
@@ -87,39 +70,13 @@ Status Module(Call& call) {
 // Replies to READONLY and READWRITE. The session switches its mode when it admits the command.
 Status AllowStaleReads(Call& call) { return call.ReplyOk(); }
 
-// Runs SHUTDOWN. RESP clients get no reply, because they treat the closed connection as success.
-Status Shutdown(Call& call) {
-  OptionParser::Group saving;
-  for (OptionParser options(call.args, 1); !options.done();) {
-    if (!options.TakeFlag("save", &saving) && !options.TakeFlag("nosave", &saving) &&
-        !options.TakeFlag("now") && !options.TakeFlag("force"))
-      return SyntaxError();
-  }
-  call.service.logger.Info("SHUTDOWN from " +
-                           call.service.clients.InfoOf(call.pipeline.connection).address);
-  call.service.host.AskToStop();
-  call.session().closing = true;
-  return protocol::IsResp(call.pipeline.client.dialect) ? OkStatus() : call.ReplyOk();
-}
-
 }  // namespace
 
 std::span<const CommandRow> ServerCommands() {
   using enum Route;
-  constexpr const char* kSyncCost = "One sync of the log";
   static constexpr CommandRow kCommands[] = {
       {{.name = "time", .arity = 1, .route = kRead, .run = Time},
        {.summary = "Returns the server's Unix time in seconds and microseconds.",
-        .cost = "O(1)",
-        .flags = kDocFast}},
-      {{.name = "save", .arity = 1, .route = kWrite, .run = Save, .flags = kOnlyReads},
-       {.summary = "Makes all buffered writes durable.", .cost = kSyncCost}},
-      {{.name = "bgsave", .arity = -1, .route = kWrite, .run = Save, .flags = kOnlyReads},
-       {.syntax = "[SCHEDULE]",
-        .summary = "Makes all buffered writes durable, as SAVE does.",
-        .cost = kSyncCost}},
-      {{.name = "lastsave", .arity = 1, .route = kRead, .run = LastSave},
-       {.summary = "Returns the Unix time of the latest SAVE, or of the start.",
         .cost = "O(1)",
         .flags = kDocFast}},
       {{.name = "wait", .arity = 3, .route = kRead, .run = WaitForReplicas},
@@ -130,7 +87,7 @@ std::span<const CommandRow> ServerCommands() {
       {{.name = "waitaof", .arity = 4, .route = kWrite, .run = WaitForLog, .flags = kOnlyReads},
        {.syntax = "local replicas timeout",
         .summary = "Makes all buffered writes durable.",
-        .cost = kSyncCost,
+        .cost = "One sync of the log",
         .group = "connection"}},
       {{.name = "module", .arity = -2, .route = kRead, .run = Module, .flags = kNotInScripts},
        {.syntax = "subcommand",
@@ -160,10 +117,6 @@ std::span<const CommandRow> ServerCommands() {
         .cost = "O(1)",
         .group = "connection",
         .flags = kDocFast}},
-      {{.name = "shutdown", .arity = -1, .route = kSession, .run = Shutdown, .flags = kAdmin},
-       {.syntax = "[NOSAVE|SAVE]",
-        .summary = "Makes all writes durable and stops the server.",
-        .cost = kSyncCost}},
   };
   return kCommands;
 }

@@ -27,6 +27,7 @@ constexpr Family kFamilies[] = {
     {ConnectionCommands, "connection"},
     {ClientCommands, "connection"},
     {ServerCommands, "server"},
+    {SavingCommands, "server"},
     {InfoCommands, "server"},
     {IntrospectionCommands, "connection"},
     {SlowLogCommands, "server"},

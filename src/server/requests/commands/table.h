@@ -60,6 +60,7 @@ std::span<const CommandRow> ConnectionCommands();
 std::span<const CommandRow> ClientCommands();
 std::span<const CommandRow> AclCommands();
 std::span<const CommandRow> ServerCommands();
+std::span<const CommandRow> SavingCommands();
 std::span<const CommandRow> ConfigCommands();
 std::span<const CommandRow> InfoCommands();
 std::span<const CommandRow> IntrospectionCommands();

@@ -20,6 +20,7 @@
 #include "service/eviction/bounded_cache.h"
 #include "service/eviction/cache_shares.h"
 #include "service/flag_rules.h"
+#include "service/saving/saves.h"
 #include "service/time_units.h"
 #include "service/write/follow_guard.h"
 
@@ -363,6 +364,12 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "Estimated size of the collections and counters without a TTL that an allkeys policy spares "
       "because maxmemory-databases is not set, in bytes. In a cluster it covers all shards.");
   section = "Persistence";
+  const Saves::Report saves = service.saves->report();
+  add("rdb_last_save_time", "last_save_timestamp_seconds", saves.saved_at,
+      "Time at which the server wrote the file dbfilename, or else the time of its start, in "
+      "seconds since 1970.");
+  add("rdb_saves_consecutive_failures", "save_failures", saves.consecutive_failures,
+      "Number of attempts to write the file dbfilename that have failed since the last success.");
   add("last_backup_time", "last_backup_timestamp_seconds", m.last_backup,
       "Time at which this process last completed BEACH.BACKUP or the download of a backup, in "
       "seconds since 1970, or 0 if it has made no backup.");

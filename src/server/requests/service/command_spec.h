@@ -72,6 +72,7 @@ enum class Special : std::uint8_t {
   kScanNext,  // BEACH.NEXT
   kSelect,
   kSet,
+  kStartsSave,  // BGSAVE and BGREWRITEAOF
   kUnwatch,
   kWatch,
 };

@@ -221,6 +221,7 @@ class Pipeline {
   // If it is set, it receives the completed pipeline instead of a reactor, on any thread.
   std::function<void(std::shared_ptr<Pipeline>)> on_complete;
   Wait wait;
+  std::size_t first_submitted = 0;  // the value of `next` at the latest submission
   // Only a sharded cluster uses these fields.
   struct Routing {
     // For a read on an observer, the node that should answer it, or 0 for any. When the read
@@ -262,6 +263,7 @@ class Pipeline {
     // A postponed read runs again at this monotonic time, unless it is 0 (see Call::Postpone).
     std::uint64_t postponed_until = 0;
     bool awaits_time() const { return awaited_time_ms != 0 || postponed_until != 0; }
+    std::uint64_t awaited_save = 0;  // SAVE waits for this save, unless it is 0 (see saves.h).
     // The read that the command has just missed on the sequencer, and the number of its misses.
     std::unique_ptr<ColdRead> cold_read;
     std::uint8_t cold_tries = 0;

@@ -7,6 +7,7 @@
 #include "service/eviction/cache_shares.h"
 #include "service/notify/monitors.h"
 #include "service/notify/tracking.h"
+#include "service/saving/saves.h"
 #include "service/session/downloads.h"
 
 namespace beachdb::service {
@@ -55,6 +56,7 @@ Service::Service(const CommandTable& command_table, Settings& server_settings,
       accesses(std::make_unique<AccessTable>(clock, settings.memory, logger)),
       access_outbox(std::make_unique<AccessOutbox>()),
       cache_shares(std::make_unique<CacheShares>()),
+      saves(std::make_unique<Saves>(settings, clock, metrics)),
       shard_(std::make_shared<Shard>(*this, /*shard_number=*/1, settings.dir, log_view, sink)) {
   users.Replace({});
 }

@@ -30,6 +30,7 @@
 #include "service/sharded/led_shards.h"
 #include "service/sharded/shard_audit.h"
 #include "service/sharded/shard_view.h"
+#include "service/status/load_progress.h"
 #include "service/status/metrics.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/status/slow_log.h"
@@ -42,6 +43,7 @@ class CacheShares;
 class Downloads;
 class Monitors;
 class RouterFactory;
+class Saves;
 class Tracking;
 
 std::string_view Version();
@@ -149,13 +151,11 @@ struct Service {
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
   const std::uint64_t run_id = environment.Seed();
-  // The time that LASTSAVE reports, in seconds since 1970.
-  RelaxedAtomic last_save = clock.WallMicros() / 1'000'000;
   // The most recently assigned connection ID.
   RelaxedAtomic last_connection;
   std::atomic<bool> stopping{false};  // is set when a graceful stop begins
-  std::atomic<bool> has_warned_of_save{false};
 
+  LoadProgress load;
   Metrics metrics{commands};
   Budget memory{settings.client_memory};
   Users users;
@@ -176,6 +176,7 @@ struct Service {
   const std::unique_ptr<AccessTable> accesses;
   const std::unique_ptr<AccessOutbox> access_outbox;
   const std::unique_ptr<CacheShares> cache_shares;
+  const std::unique_ptr<Saves> saves;
   Pause pause;
   NodeJobs jobs{settings, logger};
   ScanCursors cursors{environment.Seed(), memory};

@@ -194,6 +194,15 @@ constexpr Setting kSettings[] = {
     Choice("aof-load-truncated", "no|yes", &Settings::aof_load_truncated, kAtStart,
            "Whether an incomplete command or transaction at the end of Redis's append-only files "
            "is dropped with a warning. With no, the server refuses to load them."),
+    Choice("save-for", "auto|redis|valkey|beachdb", &Settings::save_for, kAnyTime,
+           "Program that must be able to load dbfilename. A save fails if it could not load all "
+           "data. The value auto means the version that this server has replaced, or else beachdb. "
+           "The values redis and valkey mean their latest versions."),
+    Size("aof-load-corrupt-tail-max-size", &Settings::aof_load_corrupt_tail_max_size, 0,
+         16 * kTiB, kAtStart,
+         "A damaged end of Redis's append-only files is dropped with a warning if it is smaller "
+         "than this, including any commands after the damage. Otherwise the server refuses to "
+         "load them."),
     Size("memory", &Settings::memory, 4 * kMiB, 16 * kTiB, kAtStart,
          "Memory limit of the storage engine, which covers memtables, the block cache, indexes "
          "and filters. The data on disk may be much larger. "
@@ -248,15 +257,15 @@ constexpr Setting kSettings[] = {
      &Settings::keyspace_events, 0, kForever,
      "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA."},
     Text("job-queues", "LIST", &Settings::job_queues, kAnyTime,
-         "Queues whose popped jobs return unless their worker confirms them, so that a failure "
-         "repeats a job instead of losing it. The entries are celery, celery:QUEUE, sidekiq, huey, "
-         "rq, resque, key:NAME and key patterns such as mail:*, separated by commas."),
+         "Further queues whose popped elements return after a failure, as the jobs of Celery, "
+         "Sidekiq, RQ and Resque always do. The entries are huey, key:NAME and key patterns such "
+         "as mail:*, separated by commas. Repeated flags add up. With off, no element returns."),
     Duration("job-queues-hold", &Settings::job_queues_hold, kSecond,
              "Time after which a popped job counts as received if its connection is healthy. It "
              "must exceed the workers' read timeouts. Other jobs return after twice this time."),
     Choice("job-queues-trust-close", "no|yes", &Settings::job_queues_trust_close, kAnyTime,
-           "Whether a clean close of a connection confirms its popped jobs. Set it to no if the "
-           "workers connect through a proxy."),
+           "Whether a clean close of a connection confirms its popped jobs. Set it to no if "
+           "workers other than Celery's and RQ's connect through a proxy."),
     Size("maxmemory", &Settings::maxmemory, 0, 1024 * kTiB, kAnyTime,
          "Limit on the stored size of the keys that maxmemory-policy may evict, or 0 for none. It "
          "does not limit RAM. As in Redis, k, m and g are powers of 1000."),

@@ -15,6 +15,7 @@
 #include "beachdb/result.h"
 #include "service/auth/access_settings.h"
 #include "service/directives/given_values.h"
+#include "service/saving/save_points.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"
 
@@ -27,6 +28,8 @@ inline constexpr std::uint64_t kPortOff = 65536;
 enum ClusterMode : std::uint8_t { kClusterOff, kClusterInit, kClusterJoin, kClusterAuto };
 // The values of the option `appendonly`.
 enum AppendOnly : std::uint8_t { kAppendOnlyNo, kAppendOnlyYes, kAppendOnlyAuto };
+// The values of the option `save-for`.
+enum SaveFor : std::uint8_t { kSaveForAuto, kSaveForRedis, kSaveForValkey, kSaveForBeachDb };
 
 // The values of all options. The table in settings.cc describes each one.
 struct Settings {
@@ -80,6 +83,9 @@ struct Settings {
   std::string appendfilename = "appendonly.aof";
   std::string appenddirname = "appendonlydir";
   RelaxedAtomic aof_load_truncated = 1;
+  RelaxedAtomic aof_load_corrupt_tail_max_size;
+  RelaxedAtomic save_for;  // the numeric value of a SaveFor
+  SavePoints save_points;  // This is only a directive.
 
   RelaxedAtomic memory = 256u << 20;
   RelaxedAtomic write_buffer = 32u << 20;
@@ -128,9 +134,14 @@ struct Settings {
 
   // The other fields are not options. They describe how the server was configured.
   std::string config_file;  // an absolute path, or empty
+  bool starts_like_redis = false;  // The program has Redis's name, or has read a redis.conf.
+  bool has_valkey_name = false;
   GivenValues ignored;
   std::set<std::string_view> given;   // the options that Setting::Set has set, even to the default
   std::vector<std::string> warnings;  // about values that were not taken as given
+
+  // Returns the directory in which the server writes dbfilename.
+  const std::string& snapshot_dir() const { return redis_dir.empty() ? dir : redis_dir; }
 };
 
 // Describes one option. Either `text` or `number` points to the option's field in Settings.

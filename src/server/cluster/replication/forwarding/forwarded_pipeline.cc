@@ -15,7 +15,7 @@ namespace {
 bool MayRunInTurn(const service::CommandSpec& spec, const Forward::Item& item,
                   bool in_transaction) {
   if (spec.is(service::Special::kWatch) && item.watch == 0) return false;
-  return IsBatchable(spec.route) || ConcernsStoredOptions(spec, item.args) ||
+  return IsBatchable(spec.route) || spec.name == "save" || ConcernsStoredOptions(spec, item.args) ||
          DropsReceipt(spec, item.args) || (in_transaction && spec.has(service::kInMulti));
 }
 

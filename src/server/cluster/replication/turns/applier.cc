@@ -104,6 +104,7 @@ void Applier::Restart(InstalledSnapshot snapshot) {
   queue_.clear();
   db_ = std::move(snapshot.db);
   state_ = std::move(snapshot.state);
+  context_.service.metrics.changes.Add();
   PublishSeal();
   PublishState();
   ReleaseReaders();
@@ -147,7 +148,10 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
   }
   PublishState();
   for (std::size_t i = 0; i < entries.size(); ++i) {
-    if (!contents[i].batch.empty()) context_.shared.sequencer.written_index = entries[i].index;
+    if (!contents[i].batch.empty()) {
+      context_.shared.sequencer.written_index = entries[i].index;
+      context_.service.metrics.changes.Add();
+    }
     if (context_.callbacks.on_applied) context_.callbacks.on_applied(entries[i]);
     on_applied(entries[i], contents[i]);
   }

@@ -22,7 +22,7 @@ constexpr std::string_view kOwnCommandPrefix = "beach.";
 constexpr std::string_view kAbsentCommands =
     "acl|deluser acl|dryrun acl|load acl|save acl|setuser arcount ardel ardelrange arget "
     "argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan "
-    "arseek arset bgrewriteaof client|import-source clusterscan cluster|addslots "
+    "arseek arset client|import-source clusterscan cluster|addslots "
     "cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations "
     "cluster|count-failure-reports cluster|countkeysinslot cluster|delslots cluster|delslotsrange "
     "cluster|failover cluster|flushslot cluster|flushslots cluster|forget cluster|getkeysinslot "

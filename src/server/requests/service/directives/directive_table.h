@@ -34,8 +34,8 @@ struct DirectiveSpec {
   std::string_view name;
   Class treatment;
   Form form = Form::kWord;
-  // The option that an honoured directive sets. It is null for `include`, and for the directives of
-  // auth/access_directives.h.
+  // The option that an honoured directive sets. It is null for `include`, `save`, and the
+  // directives of auth/access_directives.h.
   const char* option = nullptr;
   // The answer of CONFIG GET until a value is set, or null. A refused directive accepts this value.
   const char* value = nullptr;

@@ -63,9 +63,6 @@ Status IgnoreDirective(Settings& settings, const DirectiveSpec& spec, std::strin
                       "or another server for more",
                       kDatabases));
     }
-  } else if (spec.name == "save") {
-    if (value.find_first_not_of("0123456789 \"'") != std::string::npos)
-      return InvalidArgument("expected numbers of seconds and changes, or an empty value");
   } else if (spec.value != nullptr && protocol::ParseInteger(spec.value)) {
     if (const std::optional<std::uint64_t> size = ParseDirectiveSize(value)) {
       value = std::to_string(*size);
@@ -155,6 +152,7 @@ Status ApplyByClass(Settings& settings, const DirectiveSpec& spec,
   if ((spec.flags & DirectiveSpec::kSecret) == 0) RETURN_IF_ERROR(CheckForHiddenFlags(values));
   if (IsAccessDirective(spec.name)) return ApplyAccessDirective(settings, spec.name, values);
   ASSIGN_OR_RETURN(std::string value, JoinDirectiveValues(spec, values));
+  if (spec.name == "save") return settings.save_points.Append(value);
   return spec.treatment == DirectiveSpec::Class::kIgnored
              ? IgnoreDirective(settings, spec, std::move(value))
              : HonourDirective(settings, spec, std::move(value));
@@ -179,6 +177,17 @@ Status ApplyDirective(Settings& settings, const DirectiveSpec& spec,
   const std::string prefix = fmt::format("{}: ", spec.name);
   if (applied.ok() || applied.error().message().starts_with(prefix)) return applied;
   return InvalidArgument(prefix + applied.error().message());
+}
+
+Status CheckRequiredReplicas(const Settings& settings) {
+  // In Redis, a 0 for either directive turns the requirement off.
+  if (settings.cluster != kClusterOff ||
+      settings.ignored.Get("min-replicas-to-write").value_or("0") == "0" ||
+      settings.ignored.Get("min-replicas-max-lag") == "0")
+    return OkStatus();
+  return InvalidArgument(
+      "min-replicas-to-write: a standalone server cannot give a write a second copy: use the "
+      "option cluster, which stores each write on a majority, or set the directive to 0");
 }
 
 std::optional<std::string> DirectiveValue(const Settings& settings, const DirectiveSpec& spec) {

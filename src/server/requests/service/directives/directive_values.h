@@ -20,6 +20,9 @@ Status ApplyDirective(Settings& settings, const DirectiveSpec& spec,
 // swallow --requirepass, or another error could quote the password.
 Status CheckForHiddenFlags(std::span<const std::string> values);
 
+// Returns an error if a standalone server is asked to refuse writes that lack a replica.
+Status CheckRequiredReplicas(const Settings& settings);
+
 // Returns the value in Redis's notation. Returns nullopt for secrets, for the directives about
 // access, and for those that have no value.
 std::optional<std::string> DirectiveValue(const Settings& settings, const DirectiveSpec& spec);

@@ -11,6 +11,7 @@
 #include "protocol/words.h"
 #include "service/errors.h"
 #include "service/jobs/receipt_requests.h"
+#include "service/jobs/repeats.h"
 #include "service/notify/client_tracking.h"
 #include "service/notify/monitors.h"
 #include "service/scan_arguments.h"
@@ -41,6 +42,24 @@ bool NeedsTurnForOptions(const Service& service, const CommandSpec& spec, Argume
     if (protocol::Lower(args[i]).starts_with("stream")) return false;
   }
   return true;
+}
+
+// Returns whether the command needs neither the database nor the sequencer. MULTI and SELECT must
+// work, because the load may end before the commands that rely on them. PING fails, as in Redis.
+bool WorksDuringLoad(const CommandSpec& spec, Arguments args) {
+  if (spec.name == "config")
+    return protocol::Is(args[1], "get") && !ConcernsStoredOptions(spec, args);
+  for (const std::string_view name :
+       {"acl",         "auth",     "beach.deadline", "beach.durability",
+        "beach.order", "client",   "command",        "discard",
+        "echo",        "hello",    "info",           "lastsave",
+        "latency",     "monitor",  "multi",          "pubsub",
+        "quit",        "readonly", "readwrite",      "reset",
+        "role",        "select",   "shutdown",       "slowlog",
+        "time",        "unwatch"}) {
+    if (spec.name == name) return true;
+  }
+  return spec.name.ends_with("subscribe");
 }
 
 // Returns the number of bytes that a subscription counts against the memory budget.
@@ -277,11 +296,19 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   }
   if (database_undecided_ && DependsOnDatabase(spec, args)) return false;
   Status allowed = Check(spec, args);
+  if (service_.load.is_running && allowed.ok() && !WorksDuringLoad(*spec, args)) [[unlikely]] {
+    allowed = Error(Code::kBusy, "LOADING Redis is loading the dataset in memory");
+    // The client may already have sent a transaction that relies on this watch.
+    if (spec->is(Special::kWatch)) transaction_.CurrentWatch(service_.shard())->broken = true;
+  }
   const bool answered_here = !allowed.ok() || IsAnsweredHere(*spec);
   Route route = answered_here ? Route::kRead : spec->route;
   if (!answered_here && spec->timeout == Timeout::kBlockOption && spec->WaitMs(args))
     route = Route::kWrite;
   if (route == Route::kSession && NeedsTurnForOptions(service_, *spec, args)) route = Route::kWrite;
+  // Each node of a cluster writes its own file.
+  if (route == Route::kWrite && spec->is(Special::kStartsSave) && service_.cluster != nullptr)
+    route = Route::kSession;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
   if (route == Route::kMaintenance && AsksForClusterStatus(*spec, args)) route = Route::kSession;
   if (route == Route::kScan && DropsReceipt(*spec, args)) route = Route::kWrite;
@@ -410,6 +437,8 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
   // It must also deliver the earlier messages before it takes a new subscriber.
   if (ConfirmsSubscriptions(&spec) && !spec.name.ends_with("unsubscribe"))
     pipeline.reads.latest = true;
+  // The save is requested at the commit, and a later INFO must already show it.
+  if (spec.is(Special::kStartsSave)) pipeline.closed = true;
   if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch(*pipeline.shard);
   if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
   database_undecided_ = database_undecided_ || NextDatabase() != database_;
@@ -444,8 +473,11 @@ void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t
 
 // Workers such as Celery's exit when a command fails, but they reconnect after a lost
 // connection, which is what they get from a Redis that stops.
-bool Session::CloseInsteadOfFailing(const Pipeline& pipeline) {
+bool Session::CloseInsteadOfFailing(const Pipeline& pipeline, std::size_t index) {
   if (!protocol::IsResp(pipeline.client.dialect)) return false;
+  for (std::size_t i = 0; i < index; i = pipeline.After(i)) {
+    if (!IsSafeToRepeat(pipeline, i)) return false;
+  }
   closing = true;
   return true;
 }

@@ -44,9 +44,10 @@ class Session {
   // Records in the latency metrics and the slow log that a submitted pipeline has missed its
   // deadline. `from` is the index of its first command without a reply.
   void NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent, std::uint64_t now);
-  // Closes the connection instead of answering a command of the pipeline with an error
-  // that sends the client to another server. Returns false, and does nothing, unless it uses RESP.
-  bool CloseInsteadOfFailing(const Pipeline& pipeline);
+  // Closes the connection instead of answering the pipeline's command `index` with an error that
+  // sends the client to another server. Returns false, and does nothing, unless the client uses
+  // RESP and may send the pipeline's earlier commands again.
+  bool CloseInsteadOfFailing(const Pipeline& pipeline, std::size_t index);
   // Returns whether `message` should be delivered to this connection. The connection must still
   // have the subscription, and its user must be allowed to read the message's channel.
   bool Wants(const Subscription& subscription, const Message& message);
@@ -101,6 +102,7 @@ class Session {
   enum class Order : std::uint8_t { kDefault, kConnection, kSlot };
   Order order = Order::kDefault;
   bool closing = false;  // If true, the connection closes after sending its pending replies.
+  bool awaits_final_save = false;  // If true, it closes only after the save of the stop.
   enum class Replies : std::uint8_t { kOn, kOff, kSkipNext };
   Replies replies = Replies::kOn;            // the mode of CLIENT REPLY
   std::unique_ptr<ClientTracking> tracking;  // null while client-side caching is off

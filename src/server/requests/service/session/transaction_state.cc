@@ -147,11 +147,12 @@ Status TransactionState::CheckInCluster(const CommandSpec& spec, Arguments args)
   // The event loop runs all local commands of a transaction at once.
   constexpr std::size_t kLocalCommandsMax = 256;
   const Locality locality = LocalityOf(spec, args);
-  if (locality == Locality::kChangesNode) {
+  if (const bool saves = spec.is(Special::kStartsSave);
+      saves || locality == Locality::kChangesNode) {
     return InvalidArgument(
-        fmt::format("Command not allowed inside a transaction in a cluster: '{}|{}' changes this "
+        fmt::format("Command not allowed inside a transaction in a cluster: '{}{}' changes this "
                     "node, but the leader runs the transaction; send it outside MULTI",
-                    spec.name, protocol::Lower(args[1])));
+                    spec.name, saves ? "" : "|" + protocol::Lower(args[1])));
   }
   if (locality == Locality::kNone || queue_->local_commands < kLocalCommandsMax) return OkStatus();
   return InvalidArgument(

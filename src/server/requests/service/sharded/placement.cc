@@ -55,7 +55,8 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
     add(kNode, {"beach.backup", "beach.compact", "beach.deadline", "beach.durability",
                 "beach.files", "beach.flush", "beach.order", "beach.piece", "beach.release",
                 "beach.stats", "beach.verify"});
-    add(kHomeSlot, {"bgsave", "exec", "publish", "save", "waitaof"});
+    add(kNode, {"bgrewriteaof", "bgsave", "save"});
+    add(kHomeSlot, {"exec", "publish", "waitaof"});
     add(kDatabase, {"beach.count", "beach.delrange", "beach.open", "beach.range", "dbsize",
                     "flushdb", "keys", "randomkey", "scan"});
     add(kAllShards, {"beach.archive", "beach.close", "beach.next", "beach.page", "beach.shared",

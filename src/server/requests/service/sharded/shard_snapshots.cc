@@ -6,13 +6,15 @@
 #include <string_view>
 
 #include "service/pipeline.h"
+#include "service/saving/saves.h"
 #include "service/service.h"
 
 namespace beachdb::service {
 
 ShardSnapshots::~ShardSnapshots() {
   // The pools of a stopping server may be gone.
-  const std::shared_ptr<const ShardView> view = service_.stopping ? nullptr : service_.shard_view();
+  const bool has_pools = !service_.stopping || service_.saves->is_saving_at_stop();
+  const std::shared_ptr<const ShardView> view = has_pools ? service_.shard_view() : nullptr;
   if (view == nullptr || service_.cluster == nullptr) return;
   const cluster::NodeId self = service_.cluster->status()->self;
   for (const Part& part : parts) {

@@ -209,7 +209,7 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   // An earlier failure or a lack of space has restricted what this batch may write, and the
   // command breaks that restriction.
   pipeline.Refuse(index, RefusalFor(admitted.error()), pipeline.replies);
-  NoteRefusedWrite(shard_);
+  service_.metrics.writes_refused.Add();
   return Effect::kNone;
 }
 
@@ -231,9 +231,7 @@ Status Proposal::Admit(const CommandSpec* spec, WriteSet::Mark mark) {
       has_counters = true;
       continue;
     }
-    if (writes.refuses_jobs && change.purpose == kPush && change.is_metadata &&
-        shard_.job_options.Get()->queues.Matches(ClientKey(change.key)))
-      return NoSpaceForJobs();
+    if (change.purpose == kRefusedJob) return NoSpaceForJobs();
     has_put = true;
     adds = adds || change.purpose == kNewData || change.purpose == kPush;
     if (change.purpose == kRemoval) removal_bytes += change.key.size() + change.value.size();
@@ -272,13 +270,9 @@ void Proposal::BuildBatch() {
 }
 
 void Proposal::Commit(std::vector<PipelineRef>& answered) {
-  for (const Change& change : writes.changes()) {
-    shard_.body_schedule.NoteWrite(change);
-    if (change.what != Change::What::kSync) continue;
-    service_.last_save = shard_.log.NowMs() / 1000;
-    service_.metrics.info.Add(InfoCounters::Name::kSaves);
-  }
-  service_.metrics.NoteCommitted(writes_in_batch_, sync);
+  for (const Change& change : writes.changes()) shard_.body_schedule.NoteWrite(change);
+  // In a cluster, each replica counts the changes when it applies them.
+  if (shard_.group == nullptr) service_.metrics.changes.Add(writes_in_batch_);
   service_.metrics.turns.Add();
   writes.RunCommitHooks();
   if (shard_.cache->is_on()) shard_.cache->NoteCommitted(writes);
