@@ -154,6 +154,14 @@ groups:
             Run the backup by hand, and read its error. Change this rule if you back up less often than daily,
             or not always the same node of a cluster.
 
+      - alert: BeachDBSaveFails
+        expr: beachd_save_failures > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The snapshot file of {{ $labels.instance }} is outdated, because its last save has failed.
+          cause: The disk is too full, or Redis could not load a key. The database itself has all writes.
+          remedy: Run `SAVE`, and read its error.
+
       - alert: BeachDBReceiptsOmitted
         expr: increase(beachd_receipts_omitted_total[5m]) > 0
         labels: {severity: warning}

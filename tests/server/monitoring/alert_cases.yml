@@ -232,6 +232,20 @@ tests:
           - {labels: '{alertname="BeachDBBackupOverdue", severity="warning", instance="a"}', value: 1}
       - {eval_time: 1563m, expr: *firing, exp_samples: []}
 
+  - name: BeachDBSaveFails
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_save_failures{instance="a"}', values: 0 1 0}
+      - {series: 'beachd_save_failures{instance="b"}', values: 0 0 0}
+    promql_expr_test:
+      - {eval_time: 0m, expr: *firing, exp_samples: []}
+      - eval_time: 1m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBSaveFails", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 2m, expr: *firing, exp_samples: []}
+
   - name: BeachDBReceiptsOmitted
     # The counter of "b" is reset by a restart.
     interval: 1m
