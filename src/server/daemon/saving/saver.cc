@@ -78,7 +78,7 @@ Status Saver::Save(Cause cause) {
   const Result<std::uint64_t> saved = WriteFile();
   const bool was_wanted = saves_.End(saved);
   const std::uint64_t now = service_.clock.MonotonicNanos();
-  rests_until_ = now + kRestFactor * (now - began);
+  rests_until_ = now + std::max(kRestFactor * (now - began), service::kSecond);
   if (saved.ok()) {
     saved_at_ = now;
     return OkStatus();
