@@ -228,7 +228,7 @@ soak: test-tools ## every randomised test at length: MINUTES=30 after the builds
 	@scripts/soak $(if $(HOURS),--hours $(HOURS),--minutes $(or $(MINUTES),30))
 
 .PHONY: job-queues
-job-queues: ## eight job queues through 12 failovers, beside Valkey: 6 minutes; ARGS=options
+job-queues: ## ten job queues through 12 failovers, beside Valkey: 6 minutes; ARGS=options
 	@$(call build,beach beachd,test)
 	@$(need_job_queues)
 	@$(need_valkey)
