@@ -1,7 +1,6 @@
 #include "rdb/packed.h"
 
 #include <array>
-#include <cstring>
 
 #include "base/try.h"
 
@@ -89,7 +88,8 @@ std::string_view PackedElements::Take(std::uint64_t size) {
 std::uint64_t PackedElements::TakeFixed(std::size_t size) {
   const std::string_view bytes = Take(size);
   std::uint64_t number = 0;
-  if (!bytes.empty()) std::memcpy(&number, bytes.data(), bytes.size());
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    number |= std::uint64_t{static_cast<std::uint8_t>(bytes[i])} << (8 * i);
   return number;
 }
 

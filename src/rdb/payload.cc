@@ -55,7 +55,7 @@ Result<ValueType> PayloadReader::Open() {
 }
 
 Result<Row> PayloadReader::NextRow() {
-  ASSIGN_OR_RETURN(const Row row, value_->NextRow());
+  ASSIGN_OR_RETURN(const Row row, value_->NextRow(row_));
   if (row.empty()) RETURN_IF_ERROR(CheckEnd());
   return row;
 }

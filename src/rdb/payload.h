@@ -51,6 +51,7 @@ class PayloadReader {
   std::string_view undelivered_;  // the bytes that input_ has not asked for yet
   Input input_;
   std::unique_ptr<ValueReader> value_;
+  RowBuilder row_;
 };
 
 }  // namespace beachdb::rdb

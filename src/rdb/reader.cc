@@ -43,7 +43,7 @@ Result<const Key*> Reader::NextKey() {
 
 Result<Row> Reader::NextRow() {
   if (!value_) return Row();
-  ASSIGN_OR_RETURN(const Row row, value_->NextRow());
+  ASSIGN_OR_RETURN(const Row row, value_->NextRow(row_));
   if (row.empty()) value_.reset();
   return row;
 }

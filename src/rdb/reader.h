@@ -79,6 +79,7 @@ class Reader {
   Input input_;
   Key key_;
   std::unique_ptr<ValueReader> value_;
+  RowBuilder row_;  // It serves all keys, so that each needs no new buffers.
   bool has_ended_ = false;
   // These describe the next key.
   std::optional<std::uint64_t> expires_at_ms_;

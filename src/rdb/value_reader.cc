@@ -210,7 +210,7 @@ class ElementReader final : public ValueReader {
     if (type() != ValueType::kSortedSet) return OkStatus();
     ASSIGN_OR_RETURN(const double score, ReadScore());
     if (std::isnan(score)) return input_.Damaged("the score of a member is not a number");
-    row.Add(fmt::format("{}", score));
+    row.Add(fmt::to_string(score));
     return OkStatus();
   }
 
@@ -298,10 +298,10 @@ Result<std::unique_ptr<ValueReader>> ValueReader::Open(Input& input, Encoding en
   return std::unique_ptr<ValueReader>();
 }
 
-Result<Row> ValueReader::NextRow() {
-  row_.Clear();
-  RETURN_IF_ERROR(Read(row_));
-  return row_.Finish();
+Result<Row> ValueReader::NextRow(RowBuilder& row) {
+  row.Clear();
+  RETURN_IF_ERROR(Read(row));
+  return row.Finish();
 }
 
 }  // namespace beachdb::rdb

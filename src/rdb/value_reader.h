@@ -63,15 +63,14 @@ class ValueReader {
   virtual ~ValueReader() = default;
 
   ValueType type() const { return type_; }
-  // Returns the next row, which is valid until the next call, or an empty row after the last one.
-  Result<Row> NextRow();
+  // Builds the next row in `row` and returns it, or returns an empty row after the last one.
+  Result<Row> NextRow(RowBuilder& row);
 
  private:
   // Adds the strings of the next row to `row`, or nothing after the last row.
   virtual Status Read(RowBuilder& row) = 0;
 
   const ValueType type_;
-  RowBuilder row_;
 };
 
 }  // namespace beachdb::rdb

@@ -126,7 +126,8 @@ void CommandRewriter::RewriteDropIndex(protocol::Arguments command) {
 Result<protocol::Arguments> CommandRewriter::Rewrite(protocol::Arguments command,
                                                      std::uint64_t now_ms) {
   now_ms_ = now_ms;
-  const std::string name = protocol::Lower(command[0]);
+  const std::string lower = protocol::Lower(command[0]);
+  const std::string_view name = lower;  // A view compares the sizes first.
   const std::size_t size = command.size();
   const std::string_view time_format = TimeFormatOf(name);
   // The script cache is not data. Clients send a script again when the server replies NOSCRIPT.

@@ -123,14 +123,16 @@ Status PieceReader::FillChunk() {
   // A server adds a chunk in one command, so these limits keep that command short.
   constexpr std::size_t kRowsMax = 256;
   constexpr std::size_t kBytesMax = 64u << 10;
-  std::string rows;
-  for (std::size_t count = 0; !row_.empty() && count < kRowsMax && rows.size() < kBytesMax;
+  rows_.clear();
+  for (std::size_t count = 0; !row_.empty() && count < kRowsMax && rows_.size() < kBytesMax;
        ++count) {
-    types::AppendRow(rows, row_);
+    types::AppendRow(rows_, row_);
     ASSIGN_OR_RETURN(row_, reader_.NextRow());
   }
   piece_.more = !row_.empty();
-  piece_.bytes = types::Chunk{CollectionTypeOf(type_), part_++, piece_.more, rows}.Encode();
+  // The header alone needs no allocation, and both buffers keep their memory.
+  piece_.bytes.assign(types::Chunk{CollectionTypeOf(type_), part_++, piece_.more}.Encode())
+      .append(rows_);
   return OkStatus();
 }
 

@@ -64,6 +64,7 @@ class PieceReader {
   bool has_search_data_ = false;
   rdb::ValueType type_ = rdb::ValueType::kString;
   rdb::Row row_;  // the first row of the next chunk
+  std::string rows_;
   std::uint64_t part_ = 0;
 };
 
