@@ -13,6 +13,7 @@
 #include "io/environment.h"
 #include "objects/open_store.h"
 #include "service/auth/access_directives.h"
+#include "service/directives/directive_values.h"
 #include "service/errors.h"
 
 namespace beachdb::server {
@@ -84,6 +85,7 @@ Result<Settings> LoadSettings(const Invocation& invocation, const ContainerLimit
     return InvalidArgument("port and http-port are the same: change one, or set http-port to off");
   RETURN_IF_ERROR(CheckNamesOfRedisFiles(settings));
   RETURN_IF_ERROR(CheckClusterSettings(settings));
+  RETURN_IF_ERROR(service::CheckRequiredReplicas(settings));
   const bool only_checks = invocation.action == Invocation::Action::kCheckConfig;
   RETURN_IF_ERROR(only_checks ? CheckChoiceOfRedisFiles(settings) : CheckRedisHasStopped(settings));
   WarnOfIncompleteEviction(settings);

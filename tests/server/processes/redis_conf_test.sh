@@ -21,6 +21,7 @@ printf '%s\n' 'port 0' 'bind 127.0.0.1' 'unixsocket socket' 'dir first' 'save ""
 ours/valkey-server first.conf --include <(echo 'maxclients 70') - <<< 'slowlog-log-slower-than 5' > log &
 server=$!
 await_line log "Ready to accept connections"
+check "the line has Redis's star" "1" grep -cF '* Ready to accept connections unix' log
 check "no port is open" "* port=off http-port=off *" grep 'is ready' log
 check "one line names the ignored directives" "*writes stay durable*: hz" grep 'tune Redis' log
 printf '%s\n' 'hz 30' 'timeout 700' 'tls-auth-clients no' >> first.conf

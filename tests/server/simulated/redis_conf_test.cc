@@ -152,6 +152,27 @@ TEST_F(RedisConfTest, FlagsTakeTheirValuesAsInRedis) {
   EXPECT_EQ(server::ParseInvocation(Words{"-v"})->action, server::Invocation::Action::kVersion);
 }
 
+TEST_F(RedisConfTest, AValueFromAnUnsetVariableGetsAdvice) {
+  for (const char* flag : {"--requirepass", "--masterauth", "--maxmemory"})
+    EXPECT_THAT(Loaded({flag, "--appendonly", "yes"}, "dir"), HasSubstr("unset variable")) << flag;
+  EXPECT_THAT(Loaded({"--requirepass", "--whelk", "yes"}, "dir"), HasSubstr("in quotes"));
+}
+
+TEST_F(RedisConfTest, OnlyAClusterAcceptsARequiredReplica) {
+  EXPECT_THAT(FromFile("min-slaves-to-write 1", "cluster"), HasSubstr("a second copy"));
+  EXPECT_EQ(FromFile("min-replicas-to-write 1\nmin-replicas-to-write 0", "cluster"), "=off");
+  EXPECT_EQ(FromFile("min-replicas-to-write 1\nmin-replicas-max-lag 0", "cluster"), "=off");
+  EXPECT_EQ(Loaded({"--min-replicas-to-write", "1", "--cluster", "init"}, "cluster"), "=init");
+}
+
+TEST_F(RedisConfTest, TheDirectivesOfRedis810AreKnown) {
+  EXPECT_EQ(FromFile("backupdirname \"backupdir\"\nbackup-sealed-ttl 0\npreload-file \"\"\n"
+                     "hash-min-template-entries 0\nhash-rdb-load-max-template-entries 0",
+                     "cluster"),
+            "=off");
+  EXPECT_THAT(FromFile("preload-file rdb:/a.rdb", "cluster"), HasSubstr("Copy the backup"));
+}
+
 TEST_F(RedisConfTest, NoDirectiveSwallowsOrQuotesAPasswordFlag) {
   for (const DirectiveSpec& spec : service::AllDirectives()) {
     if ((spec.flags & DirectiveSpec::kSecret) != 0) continue;

@@ -1,5 +1,5 @@
-// The table of all configuration directives of Redis 8 and Valkey 9. The reader of redis.conf, the
-// flags, CONFIG and docs/reference/redis-conf.md all use it.
+// The table of all configuration directives of Redis 8.10 and Valkey 9. The reader of redis.conf,
+// the flags, CONFIG and docs/reference/redis-conf.md all use it.
 #pragma once
 
 #include <cstdint>
