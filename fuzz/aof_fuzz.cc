@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "predecessor/aof_manifest.h"
 #include "predecessor/aof_reader.h"
+#include "predecessor/torn_end.h"
 #include "rdb_keys/command_rewriter.h"
 
 namespace beachdb::predecessor {
@@ -50,6 +51,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   CHECK(whole == ReadAof(input, 1 + size % 7));
   if (whole.complete)
     CHECK(ReadAof(input.substr(0, *whole.complete), SIZE_MAX).complete == whole.complete);
+  EndsWithCompleteCommands(input, [](std::string_view /*name*/) { return true; });
   if (const auto names = ParseAofManifest(input); names.ok()) {
     CHECK(!names->empty());
     for (const std::string& name : *names)

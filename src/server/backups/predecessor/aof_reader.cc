@@ -13,11 +13,9 @@
 
 namespace beachdb::predecessor {
 
-Error AofReader::Damage(std::string_view what) const {
-  return service::InvalidArgument(fmt::format(
-      "at offset {}: {}; if Redis can read the file, run BGREWRITEAOF there, and otherwise restore "
-      "it from a backup, or let `redis-check-aof --fix` cut a copy at the damage",
-      offset_, what));
+Error AofReader::Damage(std::string_view what) {
+  has_met_damage_ = true;
+  return service::InvalidArgument(fmt::format("at offset {}: {}", offset_, what));
 }
 
 Result<std::size_t> AofReader::ParseItem(std::string_view in) {
@@ -51,7 +49,7 @@ Result<bool> AofReader::NextItem() {
     ASSIGN_OR_RETURN(const std::string_view more, source_());
     if (more.empty()) {
       // A file with such line ends would otherwise count as one torn command.
-      const std::string_view rest = std::string_view(buffer_).substr(item_begin_);
+      const std::string_view rest = incomplete();
       if (rest.find("\r$") < rest.find('\n')) return Damage("a line ends without a line feed");
       return false;
     }

@@ -31,13 +31,17 @@ class AofReader {
   std::uint64_t offset() const { return offset_; }
   // Returns the offset up to which all commands and transactions are known to be complete.
   std::uint64_t complete() const { return complete_; }
+  // Returns the bytes of an incomplete last command. REQUIRES: Next has returned no words.
+  std::string_view incomplete() const { return std::string_view(buffer_).substr(item_begin_); }
+  // Returns whether the error of Next means that no valid command starts at offset().
+  bool has_met_damage() const { return has_met_damage_; }
 
  private:
   // Returns the size of the command or annotation at the start of `in`, or 0 if it is incomplete.
   Result<std::size_t> ParseItem(std::string_view in);
   // Moves to the next command or annotation, and returns false at the end.
   Result<bool> NextItem();
-  Error Damage(std::string_view what) const;
+  Error Damage(std::string_view what);
 
   const rdb::ByteSource source_;
   const std::size_t bytes_max_;
@@ -49,6 +53,7 @@ class AofReader {
   std::uint64_t offset_;
   std::uint64_t complete_;
   bool in_transaction_ = false;
+  bool has_met_damage_ = false;
 };
 
 }  // namespace beachdb::predecessor

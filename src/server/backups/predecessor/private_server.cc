@@ -24,6 +24,7 @@ service::Settings SettingsForLoad(const service::Settings& node, const std::stri
   using service::Settings;
   Settings settings;
   settings.dir = directory;
+  settings.job_queues = "off";
   for (const auto option :
        {&Settings::memory, &Settings::write_buffer, &Settings::direct_reads,
         &Settings::compaction_threads, &Settings::max_value_size, &Settings::inline_elements,
@@ -34,6 +35,14 @@ service::Settings SettingsForLoad(const service::Settings& node, const std::stri
                             &Settings::script_time, &Settings::script_memory})
     settings.*option = std::max<std::uint64_t>(settings.*option, node.*option);
   return settings;
+}
+
+Options EngineOptionsForLoad(const service::Service& service) {
+  Options options = service::EngineOptions(
+      service.settings, service.environment,
+      [&service](LogLevel level, std::string_view line) { service.logger.Log(level, line); });
+  options.log_owner = LogOwner::kCaller;
+  return options;
 }
 
 // Returns whether the error proves that nothing was written, and may concern only one command.
@@ -50,11 +59,13 @@ PrivateServer::PrivateServer(const service::Service& node, const std::string& di
       service_(node.commands, settings_, node.environment, log_, *this,
                [&node](LogLevel level, std::string_view line) {
                  node.logger.Log(level == LogLevel::kInfo ? LogLevel::kDebug : level, line);
-               }) {}
+               }),
+      shard_(std::make_shared<service::Shard>(service_, service_.shard().number, directory, log_,
+                                              EngineOptionsForLoad(service_))) {}
 
 Status PrivateServer::Open() {
-  RETURN_IF_ERROR(service_.shard().db.Open());
-  sequencer_.emplace(service_.shard(), log_);
+  RETURN_IF_ERROR(shard_->db.Open());
+  sequencer_.emplace(*shard_, log_);
   RETURN_IF_ERROR(Follow("claim"));
   return OkStatus();
 }
@@ -65,7 +76,7 @@ Result<std::optional<std::string>> PrivateServer::Follow(std::string_view form,
   const std::string token = std::to_string(token_);
   words.insert(words.begin(), {"beach.follow", form, token});
   const auto pipeline = std::make_shared<service::Pipeline>(0, service_.memory);
-  pipeline->SetShard(service_.shard().shared_from_this());
+  pipeline->SetShard(shard_);
   pipeline->route = service::Route::kWrite;
   pipeline->client.login = service::ServerLogin(service_.users);
   pipeline->client.dialect = kDialect;
@@ -100,10 +111,10 @@ Status PrivateServer::Add(std::size_t database, protocol::Arguments words, std::
   constexpr std::size_t kWritesMax = 256;
   constexpr std::size_t kBytesMax = 64u << 10;
   const std::string number = std::to_string(database);
-  std::vector<std::string_view> row = {number};
-  row.insert(row.end(), words.begin(), words.end());
+  row_.assign(1, number);
+  row_.insert(row_.end(), words.begin(), words.end());
   const std::size_t begin = rows_.size();
-  types::AppendRow(rows_, row);
+  types::AppendRow(rows_, row_);
   queued_.push_back({rows_.size() - begin, offset});
   return queued_.size() < kWritesMax && rows_.size() < kBytesMax ? OkStatus() : Flush();
 }
@@ -131,15 +142,20 @@ Status PrivateServer::Flush() {
   return OkStatus();
 }
 
-Status PrivateServer::Finish(const std::function<Status()>& on_step) {
+Status PrivateServer::ReleaseTtls(const std::function<Status()>& on_step) {
   RETURN_IF_ERROR(Flush());
   for (std::optional<std::string> from = ""; from;) {
     RETURN_IF_ERROR(on_step());
     ASSIGN_OR_RETURN(from, Follow("release", {*from}));
   }
+  return OkStatus();
+}
+
+Status PrivateServer::Finish() {
+  RETURN_IF_ERROR(Flush());
   RETURN_IF_ERROR(Follow("end"));
-  const std::shared_ptr<Db> db = service_.shard().db.Current();
-  RETURN_IF_ERROR(db->SyncWal());  // Close succeeds without its flush if the disk is full.
+  const std::shared_ptr<Db> db = shard_->db.Current();
+  RETURN_IF_ERROR(db->Flush());  // Close would succeed after a failed sync.
   return db->Close();
 }
 

@@ -1,6 +1,6 @@
 // A server without clients or threads of its own, which builds a database from the writes of Redis.
-// It runs them through BEACH.FOLLOW, so nothing expires before Finish. It syncs only then, and has
-// no eviction, receipts, notifications or archive.
+// It runs them through BEACH.FOLLOW, so nothing expires before ReleaseTtls. It has no WAL, because
+// an interrupted load starts again, and it has no eviction, receipts, notifications or archive.
 //
 // This class is not thread-safe. Do not use it after an error.
 #pragma once
@@ -31,11 +31,13 @@ class PrivateServer final : private service::Host {
   // Runs a write, at the latest in the next Flush. If the write fails, the error names `offset`.
   Status Add(std::size_t database, protocol::Arguments words, std::uint64_t offset);
   Status Flush();
-  // Starts the TTLs, makes all writes durable, and closes the database. It calls `on_step`
-  // repeatedly, and stops at its error.
-  Status Finish(const std::function<Status()>& on_step);
+  // Starts the held TTLs. It calls `on_step` repeatedly, and stops at its error.
+  Status ReleaseTtls(const std::function<Status()>& on_step);
+  // Makes all writes durable, and closes the database.
+  Status Finish();
 
   const service::Settings& settings() const { return settings_; }
+  service::Shard& shard() { return *shard_; }
 
  private:
   struct QueuedWrite {
@@ -65,8 +67,10 @@ class PrivateServer final : private service::Host {
   service::Settings settings_;
   StandaloneLog log_;
   service::Service service_;
+  const std::shared_ptr<service::Shard> shard_;  // The service's own shard would write a WAL.
   std::optional<service::Sequencer> sequencer_;
   std::uint64_t token_ = 0;
+  std::vector<std::string_view> row_;  // Add reuses its memory.
   std::string rows_;
   std::vector<QueuedWrite> queued_;
 };

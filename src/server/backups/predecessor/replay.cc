@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <initializer_list>
 #include <memory>
 #include <numeric>
 #include <optional>
@@ -20,6 +19,8 @@
 #include "base/try.h"
 #include "predecessor/aof_reader.h"
 #include "predecessor/private_server.h"
+#include "predecessor/snapshot_writer.h"
+#include "predecessor/torn_end.h"
 #include "protocol/words.h"
 #include "rdb_keys/command_rewriter.h"
 #include "rdb_keys/piece_reader.h"
@@ -27,7 +28,6 @@
 #include "service/keyspace.h"
 #include "service/time_units.h"
 #include "text/numbers.h"
-#include "types/transfer/follow_state.h"
 
 namespace beachdb::predecessor {
 namespace {
@@ -68,6 +68,7 @@ class Replay {
       : node_(node), files_(files), should_stop_(should_stop), server_(node, directory) {}
 
   Status Run() {
+    RETURN_IF_ERROR(node_.load.Begin(node_.clock.WallMicros()));
     for (const std::string& path : files_.paths) {
       Input& input = inputs_.emplace_back();
       ASSIGN_OR_RETURN(input.file, node_.environment.file_system().Open(path, OpenMode::kRead));
@@ -75,15 +76,20 @@ class Replay {
       total_bytes_ += input.end;
       node_.logger.Info(fmt::format("loading Redis's file {} ({})", path, FormatBytes(input.end)));
     }
+    node_.load.total_bytes = total_bytes_;
     std::iota(targets_.begin(), targets_.end(), std::size_t{0});
     RETURN_IF_ERROR(ReadAll());
 
     const DatabaseMap origins = targets_;
     for (std::size_t i = 0; i < origins.size(); ++i) targets_[origins[i]] = i;
     is_checking_ = false;
+    // A command may still extend a TTL that has passed.
+    hold_ = commands_ > 0 ? types::TtlHold::kHold : types::TtlHold::kRelease;
     RETURN_IF_ERROR(server_.Open());
     RETURN_IF_ERROR(ReadAll());
-    RETURN_IF_ERROR(server_.Finish([this] { return NoteProgress("starting the TTLs"); }));
+    if (hold_ == types::TtlHold::kHold)
+      RETURN_IF_ERROR(server_.ReleaseTtls([this] { return NoteProgress("starting the TTLs"); }));
+    RETURN_IF_ERROR(server_.Finish());
     node_.logger.Info(fmt::format("read a snapshot of {}, and {} after it", Counted(keys_, "key"),
                                   Counted(commands_, "command")));
     node_.metrics.info.keys_loaded = keys_ - expired_keys_;
@@ -119,6 +125,7 @@ class Replay {
       ASSIGN_OR_RETURN(const std::size_t got, input.file->ReadAt(at, buffer_));
       if (got < buffer_.size()) return Error(Code::kIoError, "the file has become shorter");
       at += got;
+      if (!is_checking_) node_.load.loaded_bytes = earlier_bytes_ + at;
       return std::string_view(buffer_);
     };
   }
@@ -135,14 +142,18 @@ class Replay {
   Status ReadOne(Input& input) {
     constexpr std::uint64_t kTransferMarkBytes = 40;  // `redis-cli --rdb` leaves it in a pipe.
     ASSIGN_OR_RETURN(const std::string_view front, SourceOf(input, 0)());
-    std::uint64_t offset = 0;
+    const bool is_base = input.file->path().ends_with(".base.rdb");
     // A file of commands may be empty, but even the snapshot of no keys has a header.
-    if (front.empty() && input.file->path().ends_with(".base.rdb"))
+    if (front.empty() && is_base)
       return InvalidArgument("the file has lost its snapshot; restore it from a backup");
-    if (!files_.is_append_only || rdb::VersionOfHeader(front)) {
+    const bool has_snapshot = !files_.is_append_only || rdb::VersionOfHeader(front);
+    const bool has_commands = files_.is_append_only && !(is_base && has_snapshot);
+    if (is_checking_ && !has_commands) return OkStatus();
+    std::uint64_t offset = 0;
+    if (has_snapshot) {
       ASSIGN_OR_RETURN(offset, ReadSnapshot(input));
     }
-    if (files_.is_append_only) {
+    if (has_commands) {
       RETURN_IF_ERROR(ReadCommands(input, offset));
     } else {
       ASSIGN_OR_RETURN(const std::string_view rest, SourceOf(input, offset)());
@@ -172,11 +183,14 @@ class Replay {
                                          data.ToString(), remedy));
     };
     rdb_keys::PieceReader reader(SourceOf(input, 0), {.on_unsupported = refuse});
+    std::optional<SnapshotWriter> writer;
+    if (!is_checking_) writer.emplace(server_.shard(), hold_);
     for (;;) {
       ASSIGN_OR_RETURN(const bool more, reader.Next());
       if (!more) break;
-      RETURN_IF_ERROR(WritePiece(reader.piece()));
+      if (writer) RETURN_IF_ERROR(WritePiece(reader.piece(), *writer));
     }
+    if (writer) RETURN_IF_ERROR(writer->Flush());
     for (const auto& library : reader.libraries()) {
       const std::string_view words[] = {"FUNCTION", "LOAD", library.second};
       RETURN_IF_ERROR(Write(0, words, reader.offset()));
@@ -191,30 +205,19 @@ class Replay {
     return reader.offset();
   }
 
-  Status WritePiece(const rdb_keys::RdbPiece& piece) {
-    if (!piece.is_chunk && piece.bytes.size() > node_.settings.max_value_size) {
-      return InvalidArgument(
-          fmt::format("the key '{}' in database {} has a value of {}; raise max-value-size",
-                      EscapeBytes(piece.key), piece.database, FormatBytes(piece.bytes.size())));
-    }
+  Status WritePiece(const rdb_keys::RdbPiece& piece, SnapshotWriter& writer) {
     keys_ += piece.more ? 0 : 1;
-    // In append-only files, a later command may still extend a TTL that has passed.
-    const bool has_expired = piece.expires_at_ms != 0 && piece.expires_at_ms <= now_ms_;
-    if (has_expired && !piece.more && !files_.is_append_only) ++expired_keys_;
-    const std::string expiry = std::to_string(types::HoldExpiry(piece.expires_at_ms));
-    const auto write = [&](std::initializer_list<std::string_view> words) {
-      return Write(static_cast<std::size_t>(piece.database), words, piece.offset);
-    };
-    const std::string_view bytes = piece.bytes;
-    if (piece.is_chunk) return write({"BEACH.IMPORT", piece.key, expiry, bytes});
-    // A large string is written in parts, so that only max-value-size limits it.
-    constexpr std::size_t kPartBytes = 8u << 20;
-    const std::string_view first = bytes.substr(0, kPartBytes);
-    RETURN_IF_ERROR(piece.expires_at_ms == 0 ? write({"SET", piece.key, first})
-                                             : write({"SET", piece.key, first, "PXAT", expiry}));
-    for (std::size_t at = kPartBytes; at < bytes.size(); at += kPartBytes)
-      RETURN_IF_ERROR(write({"APPEND", piece.key, bytes.substr(at, kPartBytes)}));
-    return OkStatus();
+    if (piece.expires_at_ms != 0 && piece.expires_at_ms <= now_ms_ &&
+        hold_ != types::TtlHold::kHold) {
+      if (!piece.more && !files_.is_append_only) ++expired_keys_;
+      return OkStatus();
+    }
+    const auto database = static_cast<int>(targets_[static_cast<std::size_t>(piece.database)]);
+    Status added = writer.Add(piece, database);
+    if (added.ok()) return added;
+    return added.error().WithContext(
+        fmt::format("at offset {}: the key '{}' in database {}: ", piece.offset,
+                    EscapeBytes(piece.key), piece.database));
   }
 
   Status ReadCommands(Input& input, std::uint64_t from) {
@@ -222,10 +225,14 @@ class Replay {
     DatabaseMap complete_targets = targets_;  // without the swaps of an open transaction
     std::uint64_t previous = from;            // the offset of the previous command
     selected_ = "0";
+    Status damage;
     for (;;) {
-      ASSIGN_OR_RETURN(const protocol::Arguments command, reader.Next());
+      const Result<protocol::Arguments> next = reader.Next();
+      if (!next.ok() && !reader.has_met_damage()) return next.error();
+      if (!next.ok()) damage = next.error();
       if (reader.complete() > previous) complete_targets = targets_;
-      if (command.empty()) break;
+      if (!next.ok() || next->empty()) break;
+      const protocol::Arguments command = *next;
       previous = reader.offset();
       const Result<std::optional<std::size_t>> database = Translate(command);
       if (!database.ok()) {
@@ -238,7 +245,36 @@ class Replay {
       if (*database) RETURN_IF_ERROR(Write(**database, words_, reader.offset()));
     }
     targets_ = complete_targets;
-    return reader.complete() == input.end ? OkStatus() : DropTornEnd(input, reader.complete());
+    if (reader.complete() == input.end) return OkStatus();
+    const auto is_command = [&](std::string_view name) {
+      return node_.commands.Find(name) != nullptr;
+    };
+    if (damage.ok() && EndsWithCompleteCommands(reader.incomplete(), is_command)) {
+      damage = InvalidArgument(
+          fmt::format("at offset {}: a command is incomplete, although complete commands follow it",
+                      reader.offset()));
+    }
+    return damage.ok() ? DropTornEnd(input, reader.complete())
+                       : DropDamagedEnd(input, reader, damage.error().message());
+  }
+
+  // As in Redis, the limit counts from the damaged command, although its transaction is dropped
+  // too.
+  Status DropDamagedEnd(Input& input, const AofReader& reader, const std::string& damage) {
+    const std::uint64_t bytes = input.end - reader.offset();
+    const bool is_last = &input == &inputs_.back();
+    if (!is_last || bytes >= node_.settings.aof_load_corrupt_tail_max_size) {
+      return InvalidArgument(fmt::format(
+          "{}; the file is damaged, so restore it from a backup, or {}", damage,
+          is_last ? fmt::format("give up its last {} with --aof-load-corrupt-tail-max-size {}",
+                                Counted(bytes, "byte"), bytes + 1)
+                  : "repair it at that offset"));
+    }
+    node_.logger.Warning(
+        fmt::format("{}: {}; the load drops the last {}, as aof-load-corrupt-tail-max-size allows",
+                    input.file->path(), damage, Counted(input.end - reader.complete(), "byte")));
+    input.end = reader.complete();
+    return OkStatus();
   }
 
   Status DropTornEnd(Input& input, std::uint64_t end) {
@@ -290,6 +326,7 @@ class Replay {
   std::vector<Input> inputs_;
   std::string buffer_;
   bool is_checking_ = true;
+  types::TtlHold hold_ = types::TtlHold::kHold;
 
   // Redis 6 records the TTL of RESTORE as a duration, which each replay starts again.
   const std::uint64_t now_ms_ = node_.clock.WallMicros() / 1000;

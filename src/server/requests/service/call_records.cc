@@ -27,16 +27,6 @@ class SkippedWork {
   const Iterator& stored_;
 };
 
-// Returns whether the option max-value-size concerns this record of a body. It does not concern the
-// nodes of a count tree, the records of an index, or an element that a metadata record could have
-// held.
-bool IsLimitedElement(const types::Record& record) {
-  constexpr std::size_t kInlineSizeMax = 32u << 10;
-  return record.value.size() > kInlineSizeMax && !record.key.starts_with(types::kLastIndexKey) &&
-         !(record.key.starts_with(types::kBodyPrefix) &&
-           record.key[types::kPartPrefixSize - 1] == static_cast<char>(types::Part::kTreeNodes));
-}
-
 // Returns whether the range lies within the bodies or within the indexes, whose records have no TTL
 // and no mark.
 bool HoldsOnlyPlainRecords(std::string_view from, std::string_view to) {
@@ -45,6 +35,13 @@ bool HoldsOnlyPlainRecords(std::string_view from, std::string_view to) {
 }
 
 }  // namespace
+
+bool IsLimitedElement(const types::Record& record) {
+  constexpr std::size_t kInlineSizeMax = 32u << 10;
+  return record.value.size() > kInlineSizeMax && !record.key.starts_with(types::kLastIndexKey) &&
+         !(record.key.starts_with(types::kBodyPrefix) &&
+           record.key[types::kPartPrefixSize - 1] == static_cast<char>(types::Part::kTreeNodes));
+}
 
 Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
   if (key.size() > kMaxKeySize) return false;

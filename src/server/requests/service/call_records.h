@@ -19,6 +19,11 @@ namespace beachdb::service {
 class Call;
 class Evaluator;
 
+// Returns whether the option max-value-size concerns this record of a body. It does not concern the
+// nodes of a count tree, the records of an index, or an element that a metadata record could have
+// held.
+bool IsLimitedElement(const types::Record& record);
+
 class CallRecords final : public types::Records {
  public:
   CallRecords(Call& call, Evaluator& evaluator) : call_(call), evaluator_(evaluator) {}
