@@ -91,6 +91,7 @@ void VisitStrings(std::string_view values, Dialect dialect,
     const char sign = head.front();
     head = head.substr(1, head.size() - values.size() - 1);
     if (IsResp(dialect)) {
+      if (sign == ',') visit(head.substr(0, head.size() - 2));
       head.remove_prefix(head.find('\n') + 1);
       if (sign == '$' && !head.empty()) visit(head.substr(0, head.size() - 2));
     } else if (std::string_view string;

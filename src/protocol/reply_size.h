@@ -15,7 +15,8 @@ std::optional<std::size_t> SizeOfFirstReply(std::string_view replies, Dialect di
 // Returns the message of a reply that is an error, and otherwise an empty string.
 // REQUIRES: `reply` is one whole reply.
 std::string_view ErrorIn(std::string_view reply, Dialect dialect);
-// Visits the bulk strings in `values`, at any depth. Native values have no frame header here.
+// Visits the bulk strings in `values`, at any depth, and the doubles, which are bulk strings in all
+// dialects but RESP3. Native values have no frame header here.
 void VisitStrings(std::string_view values, Dialect dialect,
                   const std::function<void(std::string_view)>& visit);
 

@@ -41,6 +41,8 @@ inline constexpr std::uint32_t kReceiptsVersion = 3;
 inline constexpr std::uint32_t kDatesVersion = 3;
 // From this version on, nodes report their flags, and store them with the data.
 inline constexpr std::uint32_t kStoredFlagsVersion = 4;
+// From this version on, the popped element decides whether it gets a receipt.
+inline constexpr std::uint32_t kElementsVersion = 4;
 
 struct LogPosition {
   std::uint64_t index = 0;

@@ -51,7 +51,10 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
   ASSIGN_OR_RETURN(const bool has_functions, records.Get(rdb_keys::kLibraryIndexBegin, value));
   if (has_functions && value.empty()) add_prefix(rdb_keys::kLibraryIndexBegin);
   ASSIGN_OR_RETURN(const bool has_receipts, types::HasReceiptCounter(records));
-  if (has_receipts) add_prefix(types::kLastReceiptKey);
+  if (has_receipts) {
+    add_key(types::kJobDatabasesKey);
+    add_prefix(types::kLastReceiptKey);
+  }
   ASSIGN_OR_RETURN(const bool has_indexes, search::HasIndexCounter(records));
   if (has_indexes) add_prefix(types::kLastIndexKey);
   return ranges;

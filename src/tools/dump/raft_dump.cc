@@ -192,7 +192,7 @@ class RaftDumper {
   }
 
   void DumpTicket(const ReceiptTicket& ticket) {
-    constexpr const char* kTakers[] = {"pop", "script", "scheduler"};
+    constexpr const char* kTakers[] = {"pop", "script", "scheduler", "recorder", "message"};
     out_(DumpLine::PartOf("ticket")
              .Bytes("queue", ticket.queue)
              .Number("number", ticket.number)

@@ -60,7 +60,7 @@ CLUSTER_TEST(FullDiskTest, JobsAreRefusedWhenTheMajorityHasLessThanTwiceTheMark)
   fill(1);
   EXPECT_EQ(Ask(1, "RPUSH q a"), "1");
   fill(2);
-  EXPECT_THAT(Ask(1, "RPUSH q b"), HasSubstr("job-queues keeps the rest"));
+  EXPECT_THAT(Ask(1, "RPUSH q b"), HasSubstr("kept for the workers"));
   EXPECT_EQ(Ask(1, "LPOP q\nHSET unacked a 1"), R"("a", 1)");
   machine(2).faults().Heal();
   Pass(500);

@@ -9,7 +9,7 @@ remote() { beach --connect "127.0.0.1:$port" "$@"; }
 loaded() { beach --db "loaded-$1" load "$1" > /dev/null && beach --db "loaded-$1" scan; }
 queues="q  (list of 3 elements) first second third *r  (list of 1 element) last"
 
-start_beachd log --dir db --archive archive --job-queues key:q,key:r --job-queues-trust-close no --job-queues-hold 10m
+start_beachd log --dir db --archive archive --job-queues key:q --job-queues key:r --job-queues-trust-close no --job-queues-hold 10m
 await_line log 'has base 1'
 check "three jobs" 3 ask RPUSH q first second third
 check "a pop" first ask LPOP q

@@ -106,7 +106,7 @@ SIM_TEST(FullDiskTest, ReceiptsAreWrittenConfirmedAndReturnedButASchedulerIsRefu
   GuardQueues(*this);
   Ask(kFill);
   ExhaustQuota(*this);
-  EXPECT_THAT(Ask(kScheduler), HasSubstr("job-queues keeps the rest"));
+  EXPECT_THAT(Ask(kScheduler), HasSubstr("kept for the workers"));
   RespClient worker = Connect();
   EXPECT_EQ(worker.Ask("LPOP ql"), R"("a")");
   Pass(100);
@@ -139,7 +139,7 @@ SIM_TEST(FullDiskTest, FromTwiceTheLowSpaceMarkOnlyNewJobsAreRefused) {
   const std::uint64_t mark = service::LowSpaceMark(settings);
   Ask(kFill);
   fs.LimitSpace(2 * mark - mark / 10);
-  EXPECT_EQ(Ask("RPUSH ql e"), "5") << "job-queues is empty";
+  EXPECT_EQ(Ask("RPUSH ql e"), "5") << "the element is no job";
   GuardQueues(*this);
   fs.LimitSpace(2 * mark - mark / 10);
   Pass(200);
@@ -172,7 +172,7 @@ constexpr const char* kFillOneJobEach = "FLUSHALL\nRPUSH qnext a\nRPUSH qclose a
 constexpr const char* kCountReturnedJobs = "LLEN qnext\nLLEN qclose\nZCARD qz";
 
 // Three clients hold a job each. They confirm with the next pop, a close and the next script.
-SIM_TEST(FullDiskTest, ARefusedPushInAnyFormOfRequestMakesTheOpenJobsReturn) {
+SIM_TEST(FullDiskTest, ARefusedPushInAnyFormOfRequestReturnsTheJobsThatItMayPassOn) {
   GuardQueues(*this);
   const std::uint64_t mark = service::LowSpaceMark(settings);
   const std::string script = R"lua(EVAL "return redis.call('ZPOPMIN', 'qz')" 1 qz)lua";
@@ -196,7 +196,7 @@ SIM_TEST(FullDiskTest, ARefusedPushInAnyFormOfRequestMakesTheOpenJobsReturn) {
       closer.reset();
       EXPECT_EQ(scheduler.Ask(script), "[]");
       Pass(25'000);
-      EXPECT_EQ(Ask(kCountReturnedJobs), is_refused ? "1, 1, 1" : "0, 0, 0");
+      EXPECT_EQ(Ask(kCountReturnedJobs), is_refused ? "1, 0, 1" : "0, 0, 0");
     }
   }
 }
@@ -224,7 +224,7 @@ SIM_TEST(FullDiskTest, ARefusedScriptCountsAsAPushIfAnyOfItsKeysIsAJobQueue) {
 }
 
 // Jobs that kept returning could never drain the disk, so the next pop must still confirm.
-SIM_TEST(FullDiskTest, AnotherRefusedWriteInAnyFormOfRequestOverridesOnlyAClose) {
+SIM_TEST(FullDiskTest, AnotherRefusedWriteInAnyFormOfRequestReturnsNoJob) {
   for (const char* form : kRequestForms) {
     const std::string request = fmt::format(fmt::runtime(form), "LPUSH results a");
     SCOPED_TRACE(request);
@@ -234,14 +234,13 @@ SIM_TEST(FullDiskTest, AnotherRefusedWriteInAnyFormOfRequestOverridesOnlyAClose)
     ExhaustQuota(*this);
     RespClient worker = Connect();
     std::optional closer(Connect());
-    Pass(25'000);  // The server forgets the refusal in ExhaustQuota.
     worker.Ask("LPOP qnext");
     closer->Ask("LPOP qclose");
     ASSERT_THAT(worker.Ask(request), HasSubstr("TRYAGAIN no space"));
     EXPECT_EQ(worker.Ask("LPOP qnext"), "nil");
     closer.reset();
     Pass(25'000);
-    EXPECT_EQ(Ask(kCountReturnedJobs), "0, 1, 0");
+    EXPECT_EQ(Ask(kCountReturnedJobs), "0, 0, 0");
   }
 }
 

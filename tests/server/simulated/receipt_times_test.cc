@@ -1,4 +1,4 @@
-// Tests when receipts are confirmed, when their jobs return, and for how long a failure counts.
+// Tests when receipts are confirmed, and when their jobs return.
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -54,8 +54,8 @@ std::uint64_t DueMs(std::uint64_t hold_ms) {
 }
 
 void ExpectReceiptsToEndOnTime(SimServer& sim, std::vector<PoppedJob>& jobs) {
-  const std::uint64_t longest_hold_ms = std::max(jobs.front().hold_ms, jobs.back().hold_ms);
-  const std::uint64_t latest_return_ms = DueMs(longest_hold_ms) + 1000;
+  const std::uint64_t hold_ms = jobs.back().hold_ms;
+  const std::uint64_t latest_return_ms = DueMs(hold_ms) + 1000;
   for (std::uint64_t ms = 0; ms < latest_return_ms; ms += kPollMs) {
     sim.Pass(kPollMs);
     for (PoppedJob& job : jobs) {
@@ -68,14 +68,15 @@ void ExpectReceiptsToEndOnTime(SimServer& sim, std::vector<PoppedJob>& jobs) {
                              job.worker ? "healthy" : "lost", job.hold_ms));
     EXPECT_EQ(sim.Ask("LLEN " + job.queue), job.worker ? "0" : "1");
     // The first round can follow the pop at once.
-    const std::uint64_t earliest_ms = job.worker ? job.hold_ms : DueMs(job.hold_ms) - 1000;
-    const std::uint64_t latest_ms = job.worker ? job.hold_ms + 2000 : latest_return_ms;
+    const std::uint64_t held_ms = std::min(job.hold_ms, hold_ms);
+    const std::uint64_t earliest_ms = job.worker ? held_ms : DueMs(hold_ms) - 1000;
+    const std::uint64_t latest_ms = job.worker ? held_ms + 2000 : latest_return_ms;
     EXPECT_THAT(job.receipt_lifetime_ms.value_or(UINT64_MAX),
                 AllOf(Ge(earliest_ms), Le(latest_ms)));
   }
 }
 
-SIM_TEST(ReceiptTimesTest, EachReceiptKeepsTheHoldTimeOfItsPopWhenTheOptionChanges) {
+SIM_TEST(ReceiptTimesTest, AChangedHoldTimeAppliesToOpenReceiptsAndRepeatsNoJob) {
   UseJobQueues(*this);
   constexpr std::array<std::uint64_t, 4> kHoldsMs = {1000, 2500, 10'000, 21'000};
   for (const std::uint64_t old_ms : kHoldsMs) {
@@ -97,6 +98,15 @@ SIM_TEST(ReceiptTimesTest, EachReceiptKeepsTheHoldTimeOfItsPopWhenTheOptionChang
   EXPECT_EQ(service().jobs.open, 0u);
 }
 
+SIM_TEST(ReceiptTimesTest, AHoldTimeThatIsRaisedOnlyBetweenTwoRoundsRepeatsNoJob) {
+  UseJobQueues(*this);
+  Pass(2500);
+  RespClient worker = Connect();
+  worker.Ask("CONFIG SET job-queues-hold 1h\nRPUSH q a\nLPOP q\nCONFIG SET job-queues-hold 10s");
+  Pass(kUntilReturnMs);
+  EXPECT_EQ(Ask("LLEN q"), "0");
+}
+
 SIM_TEST(ReceiptTimesTest, TheHoldTimeCountsWhileTheWorkerWaitsInABlockingCommand) {
   UseJobQueues(*this);
   for (const char* wait : {"BLPOP other 0", "XREAD BLOCK 0 STREAMS other $", "SUBSCRIBE news"}) {
@@ -105,39 +115,6 @@ SIM_TEST(ReceiptTimesTest, TheHoldTimeCountsWhileTheWorkerWaitsInABlockingComman
     worker.Send(wait);
     Pass(kUntilReturnMs);
     EXPECT_EQ(Ask("DEL q"), "0") << wait;
-  }
-}
-
-// Another connection than the worker's fails. Its client waits for `patience_ms`.
-SIM_TEST(ReceiptTimesTest, AFailedWriteOrAnImpatientClientOverridesClosesForOneHoldTime) {
-  UseJobQueues(*this);
-  const struct {
-    const char* request;
-    std::uint64_t deadline_ms, patience_ms;
-    bool is_failure;
-  } kCases[] = {{"SET a 1", 100, 3000, true},
-                {"GET a", 100, 3000, false},
-                {"GET a", 60'000, 3000, true},
-                {"GET a", 60'000, 300, false}};
-  for (const auto& [request, deadline_ms, patience_ms, is_failure] : kCases) {
-    for (const std::uint64_t pause_ms : {1, 4000, 10'000}) {
-      SCOPED_TRACE(fmt::format("{} with a deadline of {} ms, a wait of {} ms and a pause of {} ms",
-                               request, deadline_ms, patience_ms, pause_ms));
-      settings.deadline = deadline_ms * service::kMillisecond;
-      log.HoldTurns();
-      log.HoldBarriers();
-      {
-        RespClient other = Connect();
-        other.Send(request);
-        Pass(patience_ms);
-      }
-      Pass();
-      log.Release();
-      Pass(pause_ms);
-      EXPECT_EQ(Ask("RPUSH q a\nLPOP q"), R"(1, "a")");
-      Pass(kUntilReturnMs);
-      EXPECT_EQ(Ask("DEL q"), is_failure && pause_ms < 10'000 ? "1" : "0");
-    }
   }
 }
 

@@ -1,5 +1,6 @@
 // Tests which commands get receipts, and what confirms them.
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -22,7 +23,7 @@ TEST(JobQueuesOptionTest, EachEntrySelectsTheKeysOfItsLibrary) {
     EXPECT_TRUE(queues->Matches(key)) << key;
   for (const char* key : {"", "celery-task-meta-1", "mails", "queues", "dead", "rq:job:1", "ab"})
     EXPECT_FALSE(queues->Matches(key)) << key;
-  for (const char* text : {"sidekick", "jobs", "key:", "celery:", "rq,,huey"})
+  for (const char* text : {"sidekick", "jobs", "key:", "celery:", "rq,,huey", "off,rq"})
     EXPECT_FALSE(service::JobQueues::Parse(text).ok()) << text;
 }
 
@@ -294,13 +295,14 @@ SIM_TEST(ReceiptsTest, ACloseConfirmsOnlyIfItIsCleanAndTrusted) {
   EXPECT_EQ(Ask("LLEN q"), "3");
 }
 
-SIM_TEST(ReceiptsTest, ACloseConfirmsAJobOfRqOnlyIfItWasStarted) {
+SIM_TEST(ReceiptsTest, ACloseLeavesOnlyTheJobThatRqHasNotStarted) {
   Ask("CONFIG SET job-queues rq\nRPUSH rq:queue:a first started second dropped");
-  for (const bool starts_last : {true, false}) {
+  for (const auto& jobs : {std::array{"first", "started"}, std::array{"second", "dropped"}}) {
     RespClient worker = Connect();
-    for (const bool starts : {true, starts_last}) {
+    for (const std::string job : jobs) {
       worker.Ask("BLPOP rq:queue:a 1");
-      worker.Ask(starts ? "MULTI\nZADD rq:wip:a 1 job\nEXEC" : "HGETALL rq:job:dropped");
+      worker.Ask(job != "dropped" ? "MULTI\nZADD rq:wip:a 1 " + job + "\nEXEC"
+                                  : "HGETALL rq:job:x");
     }
   }
   Pass(kUntilReturnMs);
@@ -313,7 +315,7 @@ SIM_TEST(ReceiptsTest, OnlyAZaddToItsRegistryStartsAJobOfRqAndALaterResetDoesNot
     bool confirms;
   } kCases[] = {{"ZADD rq:wip:a 1 job", "yes", true},
                 {"zadd rq:wip:a 1 job", "yes", true},
-                {"ZADD rq:wip:a 1 job", "no", false},
+                {"ZADD rq:wip:a 1 job", "no", true},
                 {"ZREM rq:wip:a job", "yes", false},
                 {"ZADD rq:finished:a 1 job", "yes", false}};
   for (const auto& [request, trusts_close, confirms] : kCases) {
@@ -369,7 +371,7 @@ SIM_TEST(ReceiptsTest, ARefusedRequestMakesTheConnectionsJobReturn) {
   EXPECT_EQ(Ask("LLEN q"), "2");
 }
 
-SIM_TEST(ReceiptsTest, AFailedWriteOnAnotherConnectionOverridesACloseAndASchedulersNextScript) {
+SIM_TEST(ReceiptsTest, AFailedPushOnAnotherConnectionOverridesASchedulersNextScriptButNoClose) {
   UseJobQueues(*this);
   Ask("RPUSH ql a\nZADD qz 1 a");
   settings.deadline = 100 * service::kMillisecond;
@@ -384,7 +386,7 @@ SIM_TEST(ReceiptsTest, AFailedWriteOnAnotherConnectionOverridesACloseAndASchedul
   worker.reset();
   EXPECT_EQ(scheduler.Ask(script), "[]");
   Pass(kUntilReturnMs);
-  EXPECT_EQ(Ask("EXISTS ql qz"), "2");
+  EXPECT_EQ(Ask("EXISTS ql\nEXISTS qz"), "0, 1");
 }
 
 SIM_TEST(ReceiptsTest, OnlyAFailedPushToAJobQueueOverridesTheNextRequestAndOnlyOfAScheduler) {

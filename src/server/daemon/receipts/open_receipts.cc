@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/words.h"
+#include "base/hash.h"
+#include "service/jobs/libraries.h"
 #include "service/keyspace.h"
 #include "service/time_units.h"
 
@@ -19,13 +20,19 @@ std::uint64_t OpenReceipts::AcknowledgedBytes() {
 }
 
 void OpenReceipts::Add(ReceiptTicket ticket, std::size_t unsent) {
-  if (ticket.taker == ReceiptTicket::Taker::kPop) {
-    popped_key_ = service::ClientKey(ticket.queue);
-  } else {
+  constexpr std::size_t kPoppedKeysMax = 64;
+  const std::string_view key = service::ClientKey(ticket.queue);
+  if (ticket.is_of_script()) {
     script_queue_ = ticket.queue;
+  } else if (const std::uint64_t hash = Hash64(key); std::ranges::count(popped_keys_, hash) == 0) {
+    if (popped_keys_.size() == kPoppedKeysMax) popped_keys_.erase(popped_keys_.begin());
+    popped_keys_.push_back(hash);
   }
-  trusts_close_ = ticket.trusts_close;
-  has_started_rq_job_ = false;
+  // A leader of release 0.5.0 does not say that RQ may close cleanly after it has dropped a job.
+  if (ticket.taker == ReceiptTicket::Taker::kPop && service::IsQueueOfRq(key))
+    ticket.trusts_close = false;
+  if (ticket.trusts_close) ++trusting_close_;
+  if (ticket.taker != ReceiptTicket::Taker::kRecorder) ++without_record_;
   overlapped_.push_back({std::move(ticket), loop_.now, written_ + unsent, jobs_.refused_pushes});
   bytes_ += BytesOf(overlapped_.back());
   jobs_.open.Add();
@@ -34,6 +41,8 @@ void OpenReceipts::Add(ReceiptTicket ticket, std::size_t unsent) {
 void OpenReceipts::End(const Entry& entry, std::optional<Confirmer::Evidence> evidence) {
   bytes_ -= BytesOf(entry);
   jobs_.open.Subtract();
+  if (entry.ticket.trusts_close) --trusting_close_;
+  if (entry.ticket.taker != ReceiptTicket::Taker::kRecorder) --without_record_;
   // A scheduler may push on any of its connections, and Huey only logs a failure.
   const bool may_be_unpushed = entry.ticket.taker == ReceiptTicket::Taker::kScheduler &&
                                entry.refused_pushes != jobs_.refused_pushes;
@@ -68,7 +77,7 @@ bool OpenReceipts::OnRequest(const service::CommandSpec& spec, service::Argument
   for (; !overlapped_.empty(); overlapped_.pop_front()) {
     Entry& entry = overlapped_.front();
     if (!entry.read_before || *entry.read_before + unparsed > read_) break;
-    std::string group = entry.ticket.taker == ReceiptTicket::Taker::kPop ? "" : entry.ticket.queue;
+    std::string group = entry.ticket.is_of_script() ? entry.ticket.queue : "";
     received_.emplace(std::move(group), std::move(entry));
   }
   while (spec.name == "quit" && !received_.empty()) ConfirmGroup(received_.begin()->first);
@@ -81,7 +90,8 @@ bool OpenReceipts::OnRequest(const service::CommandSpec& spec, service::Argument
       const std::string queue = service::StoredKey(database, args[i]);
       ConfirmGroup(queue);
       asks_for_job = asks_for_job || queue == script_queue_;
-    } else if (args[i] == popped_key_ || jobs_.options.Get()->queues.Matches(args[i])) {
+    } else if (std::ranges::count(popped_keys_, Hash64(args[i])) > 0 ||
+               jobs_.options.Get()->queues.Matches(args[i])) {
       ConfirmGroup("");
       return true;
     }
@@ -96,11 +106,6 @@ void OpenReceipts::ConfirmGroup(std::string_view group) {
 }
 
 // ---- time and closes ----------------------------------------------------------------------------
-
-void OpenReceipts::NoteStartOfJob(service::Arguments args) {
-  if (args.size() > 1 && args[1].starts_with("rq:wip:") && protocol::Is(args[0], "zadd"))
-    has_started_rq_job_ = true;
-}
 
 void OpenReceipts::OnCleanClose(Client client) {
   closed_at_ = loop_.now;
@@ -120,18 +125,26 @@ bool OpenReceipts::Sweep(Client client) {
   return bytes_ < bytes_before;
 }
 
+bool OpenReceipts::IsHeldLongEnough(const Entry& entry, std::uint32_t hold_seconds,
+                                    std::uint64_t silence) const {
+  const std::uint64_t age = loop_.now - entry.replied_at;
+  if (age >= std::min(entry.ticket.hold_seconds, hold_seconds) * service::kSecond) return true;
+  // After the stop, a worker could no longer record its job, and would drop it.
+  return loop_.holds_pops && entry.ticket.taker != ReceiptTicket::Taker::kRecorder &&
+         age >= silence + kStopHoldSeconds * service::kSecond;
+}
+
 void OpenReceipts::ConfirmHeld() {
   // A connection that is cut off also looks open.
   constexpr std::uint64_t kSilenceMax = 3 * service::kSecond;
+  const std::uint64_t silence = stream_.SilentNanos().value_or(UINT64_MAX);
+  if (silence > kSilenceMax) return;
+  // A lowered hold time also applies to older tickets, because the leader returns them by it.
+  const std::uint32_t hold_seconds = jobs_.options.Get()->hold_seconds;
   std::optional<std::uint64_t> acknowledged;
   RemoveIf([&](const Entry& entry) {
-    const std::uint32_t seconds =
-        std::min(entry.ticket.hold_seconds, loop_.holds_pops ? kStopHoldSeconds : UINT32_MAX);
-    if (loop_.now - entry.replied_at < seconds * service::kSecond) return false;
-    if (!acknowledged) {
-      const bool is_alive = stream_.SilentNanos().value_or(UINT64_MAX) <= kSilenceMax;
-      acknowledged = is_alive ? AcknowledgedBytes() : 0;
-    }
+    if (!IsHeldLongEnough(entry, hold_seconds, silence)) return false;
+    if (!acknowledged) acknowledged = AcknowledgedBytes();
     if (entry.reply_end > *acknowledged) return false;
     End(entry, Confirmer::Evidence::kReceived);
     return true;
@@ -142,11 +155,7 @@ void OpenReceipts::ConfirmHeld() {
 void OpenReceipts::ConfirmClosed() {
   const bool was_reset = !stream_.SilentNanos();
   RemoveIf([&](const Entry& entry) {
-    // SIGTERM interrupts RQ at any point outside a job, so the manner of its close says nothing.
-    const bool is_rq = service::ClientKey(entry.ticket.queue).starts_with("rq:queue:");
-    const bool has_job = is_rq ? has_started_rq_job_ : !was_reset;
-    const bool confirms = has_job && entry.read_before && entry.ticket.trusts_close &&
-                          !jobs_.refused_write.IsWithin(entry.ticket.hold_seconds, loop_.now);
+    const bool confirms = !was_reset && entry.read_before && entry.ticket.trusts_close;
     End(entry, confirms ? std::optional(Confirmer::Evidence::kClosed) : std::nullopt);
     return true;
   });

@@ -1,13 +1,15 @@
-// The receipts of one connection, and the rules that confirm them (docs/internals/receipts.md):
+// The receipts of one connection's jobs, and the rules that confirm them
+// (docs/internals/receipts.md):
 //
 //   Event                      Condition
 //   The next pop, the next     TCP had acknowledged the reply before the request was read.
 //   script on the key, QUIT
 //   The hold time passes.      TCP has acknowledged the reply, and has just heard from the peer.
 //   The client closes.         TCP had acknowledged the reply, and no reset follows in a second.
-//                              RQ must instead have registered the job as started.
+//                              The ticket trusts a close.
 //
-// A receipt that is forgotten, or destroyed with its connection, returns to its queue by itself.
+// A receipt that is forgotten, or destroyed with its connection, returns to its queue by itself,
+// unless the library has recorded its job (service/jobs/job_records.h).
 //
 // Thread safety: none. Only the thread of the connection's reactor uses it.
 #pragma once
@@ -20,6 +22,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "daemon/receipts/confirmer.h"
 #include "net/network.h"
@@ -30,8 +33,8 @@ namespace beachdb::server {
 
 class OpenReceipts {
  public:
-  // A stopping server holds no receipt for longer, because Docker kills it after ten seconds.
-  static constexpr std::uint32_t kStopHoldSeconds = 5;
+  // A stopping server holds a receipt only until its client has been heard from after this time.
+  static constexpr std::uint32_t kStopHoldSeconds = 1;
   // A client whose request has waited for a second may give up, and drop its job.
   enum class Client : std::uint8_t { kServed, kKeptWaiting };
 
@@ -55,8 +58,6 @@ class OpenReceipts {
   // REQUIRES: `args` fits the command's arity.
   bool OnRequest(const service::CommandSpec& spec, service::Arguments args, int database,
                  std::size_t unparsed);
-  // Notes whether the request, which may be in a transaction, starts a job of RQ.
-  void NoteStartOfJob(service::Arguments args);
   void OnCleanClose(Client client);
   // Applies the rules that depend on time, and returns whether a receipt has ended. Call it at
   // least once a second.
@@ -64,7 +65,9 @@ class OpenReceipts {
 
   bool empty() const { return bytes_ == 0; }
   // Returns whether the socket must stay open, so that a reset can still be seen.
-  bool awaits_reset() const { return closed_at_ && trusts_close_ && !empty(); }
+  bool awaits_reset() const { return closed_at_ && trusting_close_ > 0; }
+  // Returns whether a stop must wait for a receipt. One that a record ends needs no connection.
+  bool delays_stop() const { return without_record_ > 0; }
   bool has_run_taking_script() const { return !script_queue_.empty(); }
   std::size_t memory_usage() const { return bytes_; }
 
@@ -84,6 +87,8 @@ class OpenReceipts {
   void End(const Entry& entry, std::optional<Confirmer::Evidence> evidence);
   // Removes the entries for which `ends` returns true, after it has called End.
   void RemoveIf(const std::function<bool(const Entry&)>& ends);
+  bool IsHeldLongEnough(const Entry& entry, std::uint32_t hold_seconds,
+                        std::uint64_t silence) const;
   void ConfirmGroup(std::string_view group);
   void ConfirmHeld();
   void ConfirmClosed();
@@ -98,13 +103,14 @@ class OpenReceipts {
   std::deque<Entry> overlapped_;
   // The client had these replies. The key is the queue of a script, and is empty for a pop.
   std::multimap<std::string, Entry, std::less<>> received_;
-  std::string popped_key_;    // the client's name for the queue of the latest pop
-  std::string script_queue_;  // the engine key from which a script has taken last
+  std::vector<std::uint64_t> popped_keys_;  // hashes of the client's names for its latest queues
+  std::string script_queue_;                // the engine key from which a script has taken last
   std::size_t bytes_ = 0;
   std::optional<std::uint64_t> closed_at_;
   bool is_probing_ = false;
-  bool has_started_rq_job_ = false;  // since the latest receipt
-  bool trusts_close_ = false;        // as the latest ticket says
+  // These two fields count entries.
+  std::size_t trusting_close_ = 0;
+  std::size_t without_record_ = 0;
 };
 
 }  // namespace beachdb::server

@@ -2,7 +2,8 @@
 //
 // Receipts age in rounds. A round is a command that has passed through the sequencer, and at most
 // one begins per second. Unlike a deadline, this does not return the jobs of healthy workers after
-// a jump of the clock, or while the sequencer stalls. Each new leader starts the ageing again.
+// a jump of the clock, or while the sequencer stalls. The ageing starts again with each leader,
+// and when the options change. Messages need no hold time, so an earlier scan returns only those.
 //
 // Invariant: each receipt of the shard has a number above noted_ or in ageing_, or a key in one of
 // the ranges due_ and sent_. A range is dropped only after a scan has found it empty.
@@ -18,6 +19,7 @@
 
 #include "daemon/server_command.h"
 #include "service/keyspace.h"
+#include "types/receipt.h"
 
 namespace beachdb::server {
 
@@ -36,9 +38,15 @@ class Returner {
   struct Cohort {
     std::uint64_t after;
     std::uint64_t last;
+    bool only_messages = false;
+  };
+  struct DueRange {
+    service::KeyRange keys;
+    bool only_messages = false;
   };
 
-  void RestartAfterElection();
+  void RestartAfterChange();
+  bool IsMessage(const types::Receipt& receipt) const;
   Status BeginRound(const Db& db);
   void ReportFailedReturn(std::uint64_t now);
   // Sends the receipts with the highest numbers in the last range of due_ back, and shortens or
@@ -54,11 +62,12 @@ class Returner {
   std::uint64_t isolates_until_ = 0;
   std::uint64_t next_round_at_ = 0;
   std::uint64_t next_warning_at_ = 0;
-  std::uint32_t hold_seconds_ = 0;  // in the previous round
+  std::shared_ptr<const service::JobOptions> options_;  // since the latest restart
+  bool knows_messages_ = true;  // false if the unnoted receipts may stem from another job-queues
   std::uint64_t noted_ = 0;
   std::multimap<std::uint64_t, Cohort> ageing_;  // by the round in which they are due
-  std::vector<service::KeyRange> due_;           // The newest receipts come last.
-  std::vector<service::KeyRange> sent_;  // They are scanned again, because a return can fail.
+  std::vector<DueRange> due_;                    // The newest receipts come last.
+  std::vector<DueRange> sent_;  // They are scanned again, because a return can fail.
   std::atomic<bool> has_backlog_{false};
 };
 

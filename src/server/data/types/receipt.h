@@ -14,9 +14,11 @@
 
 namespace beachdb::types {
 
-// All keys of this file lie in [kLastReceiptKey, kReceiptsEnd).
+// The receipts and their counter lie in [kLastReceiptKey, kReceiptsEnd).
 inline constexpr std::string_view kLastReceiptKey = "\xff\xffq";
 inline constexpr std::string_view kReceiptsEnd = "\xff\xffr";
+// This record has eight big-endian bytes, with one bit for each database that has had a job.
+inline constexpr std::string_view kJobDatabasesKey = "\xff\xffnjobs";
 
 // The record under kLastReceiptKey holds the latest number that was assigned. It must be a marked
 // put, because its first byte then makes the engine set the feature bit of receipts.

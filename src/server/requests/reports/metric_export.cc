@@ -413,7 +413,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   add("receipts_omitted", "receipts_omitted_total", service.jobs.omitted,
       "Number of pops and scripts that got no receipt because of a limit or a full disk.");
   add("receipts_late", "receipts_late_total", service.jobs.late,
-      "Number of confirmations whose receipt was already gone, so that the job may run twice.");
+      "Number of confirmations whose job had already returned, so that the job may run twice.");
   add("receipts_failed_returns", "receipts_failed_returns_total", service.jobs.failed_returns,
       "Number of failed attempts to return jobs, for example to a key of another type.");
   add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(Subscription::Kind::kChannel),

@@ -12,6 +12,7 @@
 #include "service/eviction/access_table.h"
 #include "service/eviction/key_uses.h"
 #include "service/expired_hashes.h"
+#include "service/jobs/shard_jobs.h"
 #include "service/limits/write_limit.h"
 #include "service/notify/client_tracking.h"
 #include "service/notify/monitors.h"
@@ -139,7 +140,9 @@ Status Call::Run() {
   // The client could not use an element that it took now.
   if (index_ == wait.command && wait.end == WaitEnd::kStopping) return EndWait();
   if (wait.is_peer_lost && pipeline.WaitMsAt(index_)) return EndWait();
-  if ((command.spec->has(kPops) || command.spec->has(kScripting)) && shard().job_options.is_on())
+  // During a migration, a pop repeats one that the source has already answered.
+  if ((command.spec->has(kPops) || command.spec->has(kScripting)) && shard().job_options.is_on() &&
+      shard().is_following == 0)
     return RunWithReceipt();
   return RunHandler(BytesOfAdjacent(args));
 }
@@ -160,6 +163,7 @@ Status Call::RunHandler(std::uint64_t arg_bytes) {
   }
   Status done = command.spec->run(*this);
   work() += reply.mark() - reply_mark_;
+  if (done.ok() && in_turn()) return shard().jobs->records.EndReceipt(*this);
   return done;
 }
 
@@ -509,6 +513,9 @@ Status Call::Write(Change change) {
   }
   if (change.purpose == Change::Purpose::kNewData)
     change.purpose = is_removal_ ? Change::Purpose::kRemoval : PurposeOf(*command.spec);
+  if (writes().refuses_jobs && change.purpose == Change::Purpose::kPush && change.is_metadata &&
+      PushesJob(shard().job_options.Get()->queues, *command.spec, args))
+    change.purpose = Change::Purpose::kRefusedJob;
   if (service.accesses->is_on() && change.what == Change::What::kPut)
     NoteKeyWritten(*this, change.key);
   change.writer = pipeline.is_forwarded() ? pipeline.origin.writer : pipeline.connection;

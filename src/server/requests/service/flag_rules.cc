@@ -51,6 +51,7 @@ bool IsAsSafe(std::string_view name, std::string_view a, std::string_view b) {
   }
   if (name == "job-queues") {
     const JobQueues first = JobQueues::Parse(a).value(), second = JobQueues::Parse(b).value();
+    if (first.is_off()) return false;
     return std::ranges::all_of(second.patterns(), [&first](const std::string& pattern) {
       return std::ranges::count(first.patterns(), pattern) > 0;
     });

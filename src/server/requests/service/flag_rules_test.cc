@@ -166,5 +166,13 @@ TEST(FlagRulesTest, AMissingRecordGetsTheSafestValueOfAllVoters) {
       SafestOptions({first, {{"maxmemory-databases", "0"}}}).contains("maxmemory-databases"));
 }
 
+TEST(FlagRulesTest, ReceiptsAreOffOnlyIfNoNodeWantsThem) {
+  for (const char* other : {"", "rq"}) {
+    const OptionMap off = {{"job-queues", "off"}}, on = {{"job-queues", other}};
+    EXPECT_EQ(SafestOptions({off, on}).at("job-queues"), other);
+    EXPECT_EQ(SafestOptions({on, off}).at("job-queues"), other);
+  }
+}
+
 }  // namespace
 }  // namespace beachdb::service::flag_rules_test

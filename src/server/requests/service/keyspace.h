@@ -12,7 +12,8 @@
 //   \xff\xff e, i, o, w   The bodies of large collections (see types/body_keys.h).
 //   \xff\xff k ...        The search indexes (see search/index_keys.h).
 //   \xff\xff l, s ...     The libraries of functions, and the stored scripts.
-//   \xff\xff n, x, y ...  The state of keyspace notifications (see key_events.h).
+//   \xff\xff n, x, y ...  The state of keyspace notifications (see key_events.h), and other state
+//                         that followers read again after each change.
 //   \xff\xff q ...        The receipts of job queues (see types/receipt.h).
 //
 // The ranges that this file returns include only the first two forms.

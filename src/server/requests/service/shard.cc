@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "service/eviction/bounded_cache.h"
+#include "service/jobs/shard_jobs.h"
 #include "service/keyspace.h"
 #include "service/service.h"
 
@@ -36,6 +37,7 @@ Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_direct
       stream_idmp_duration(service.settings.stream_idmp_duration),
       stream_idmp_maxsize(service.settings.stream_idmp_maxsize),
       job_options(service.settings),
+      jobs(std::make_unique<ShardJobs>(*this)),
       cache(std::make_unique<BoundedCache>(*this)),
       db(service.environment.file_system(), directory, engine,
          [this](Db& opened) { return Attach(*this, opened); }) {}

@@ -34,6 +34,7 @@ namespace beachdb::service {
 class BoundedCache;
 class IndexCache;
 class ScriptRuntime;
+class ShardJobs;
 struct Service;
 
 // Takes the pipelines of one shard. Thread safety: thread-safe.
@@ -106,16 +107,17 @@ struct Shard : std::enable_shared_from_this<Shard> {
   RelaxedAtomic has_expiry_index;
   // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
   RelaxedAtomic is_following;
+  // It is 1 if a standalone server marks the writes that change no data (see own_writes.h).
+  RelaxedAtomic marks_own_writes;
   // The definitions of the search indexes, or null if there are none. Only the sequencer uses it.
   std::shared_ptr<const IndexCache> indexes;
   SharedJobOptions job_options;
+  const std::unique_ptr<ShardJobs> jobs;  // Only the sequencer uses it.
   const std::unique_ptr<BoundedCache> cache;
   StoredOptions stored_options{*this};  // sets the values in force, `job_options` and `cache`
   // Counts the changes of the shared state that this replica has made as the leader of the first
   // shard (see sharded/shared_state.h).
   RelaxedAtomic shared_changes;
-  // An election, a lost link to a member or a lack of space. Only the sequencer changes it.
-  RecentFailure recent_failure;
   KeyCounts key_counts{*this};
   // The Lua interpreters. The first script creates them, and only the sequencer uses them.
   std::shared_ptr<ScriptRuntime> scripts;

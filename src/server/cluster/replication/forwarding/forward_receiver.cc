@@ -50,7 +50,6 @@ std::map<std::string_view, std::uint64_t> SoleWriters(const service::WriteSet& w
 }  // namespace
 
 void ForwardReceiver::Reset(std::uint64_t term) {
-  context_.shard.recent_failure.Note(context_.Now());
   term_ = term;
   origins_.clear();
   fences_.clear();
@@ -63,7 +62,6 @@ void ForwardReceiver::Drop(const std::function<bool(const service::Pipeline&)>& 
 }
 
 void ForwardReceiver::OnLinkChange(NodeId node) {
-  context_.shard.recent_failure.Note(context_.Now());
   Origin& origin = origins_[node];
   origin = {origin.fence};
   Drop([node](const service::Pipeline& pipeline) {

@@ -24,7 +24,7 @@ std::uint64_t ConfigDigestOf(const service::Service& service, std::uint32_t clus
   std::string options =
       Encode(service.users.digest(), std::uint64_t{service.settings.max_value_size},
              std::uint64_t{service.settings.max_request_size});
-  if (service.jobs.options.is_on() && cluster_version == kReceiptsVersion) {
+  if (service.jobs.options.selects_keys() && cluster_version == kReceiptsVersion) {
     const auto jobs = service.jobs.options.Get();
     options += Encode(jobs->queues.patterns(), jobs->hold_seconds, jobs->trusts_close);
   }

@@ -307,7 +307,6 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
   proposal.BuildBatch();
   if (const Status fits = space_.Admit(proposal); !fits.ok()) {
     RefuseTurn(proposal, fits.error());
-    shard_.recent_failure.Note(context_.Now());
     shard_.waiters.NoteAllChanged();
   }
   const std::vector<Change>& changes = proposal.writes.changes();

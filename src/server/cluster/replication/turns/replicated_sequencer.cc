@@ -8,6 +8,7 @@
 #include "replication/shards/replica_output.h"
 #include "service/errors.h"
 #include "service/eviction/bounded_cache.h"
+#include "service/jobs/shard_jobs.h"
 #include "service/notify/key_events.h"
 #include "service/search/index_updates.h"
 #include "service/write/follow_guard.h"
@@ -58,6 +59,7 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
       context_.Fail(loaded.error());
     if (const Status loaded = shard_.stored_options.Load(); !loaded.ok())
       context_.Fail(loaded.error());
+    if (const Status loaded = shard_.jobs->Load(); !loaded.ok()) context_.Fail(loaded.error());
     if (const Status loaded = service::LoadIndexes(shard_); !loaded.ok())
       context_.Fail(loaded.error());
     if (const Status loaded = service::LoadFollowState(shard_); !loaded.ok())
@@ -106,6 +108,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
     applier_.Restart(*std::move(input.installed));
     turns_.Fail(LeaderTurns::Failure::kUnknown);
     shard_.cache->Invalidate();
+    shard_.jobs->records.Invalidate();
     reloads_state_ = true;
     if (!has_observers_ && !is_sealed_) client_.OnGap(applier_.state().position);
   }
@@ -181,7 +184,10 @@ void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
 void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content) {
   watches_.OnApplied(entry.term, content);
   if (turns_.OnApplied(entry, content)) return;
-  if (!content.batch.empty()) shard_.cache->Invalidate();
+  if (!content.batch.empty()) {
+    shard_.cache->Invalidate();
+    shard_.jobs->records.Invalidate();
+  }
   if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos ||
       content.batch.find(types::kFollowKey) != std::string_view::npos ||
       service::MayChangeDefinitions(content.batch))

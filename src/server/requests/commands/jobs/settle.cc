@@ -15,6 +15,7 @@
 #include "commands/collections.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/jobs/shard_jobs.h"
 #include "types/list/list.h"
 #include "types/receipt.h"
 #include "types/set/set.h"
@@ -23,42 +24,57 @@
 namespace beachdb::service {
 namespace {
 
-Result<std::string> ReceiptKeyAt(const Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(const std::uint64_t number,
-                   IntegerAtLeast(call, i, 1, "invalid receipt number"));
-  return types::ReceiptKey(call.command.database, number);
-}
-
-// Returns the lowest number that a close may confirm. A recent failure may have made workers drop
-// the jobs that they had. It concerns later pops only while a node is still missing.
-std::uint64_t FirstTrustedClose(const Call& call) {
-  const Shard& shard = call.shard();
-  if (!shard.recent_failure.IsWithin(shard.job_options.Get()->hold_seconds,
-                                     call.service.clock.MonotonicNanos()))
-    return 0;
-  const bool is_complete =
-      call.service.cluster == nullptr ||
-      std::ranges::all_of(call.service.cluster->status()->members, &cluster::MemberStatus::live);
-  return is_complete ? shard.recent_failure.first_later_receipt() : UINT64_MAX;
+Result<std::uint64_t> ReceiptNumberAt(const Call& call, std::size_t i) {
+  return IntegerAtLeast(call, i, 1, "invalid receipt number");
 }
 
 Status ConfirmReceipts(Call& call) {
-  const std::string first_trusted =
-      types::ReceiptKey(call.command.database, call.Is(2, "closed") ? FirstTrustedClose(call) : 0);
-  std::uint32_t confirmed = 0;
+  ShardJobs& jobs = *call.shard().jobs;
+  const bool is_sending = call.Is(2, "sending");
+  std::vector<std::uint64_t> confirmed;
   std::uint32_t late = 0;
   for (std::size_t i = 3; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const std::string key, ReceiptKeyAt(call, i));
-    if (key < first_trusted) continue;
+    ASSIGN_OR_RETURN(const std::uint64_t number, ReceiptNumberAt(call, i));
+    if (is_sending) {
+      jobs.NoteSending(number);
+      continue;
+    }
+    const std::string key = types::ReceiptKey(call.command.database, number);
     ASSIGN_OR_RETURN(const Found receipt, call.InspectKey(key));
-    ++(receipt ? confirmed : late);
-    if (receipt) RETURN_IF_ERROR(call.Delete(key));
+    if (receipt) {
+      RETURN_IF_ERROR(call.Delete(key));
+      confirmed.push_back(number);
+    } else if (jobs.WasReturned(number)) {
+      ++late;
+    }
   }
-  call.AfterCommit([&jobs = call.service.jobs, confirmed, late] {
-    jobs.confirmed.Add(confirmed);
-    jobs.late.Add(late);
+  call.AfterCommit([&node = call.service.jobs, &jobs, confirmed = std::move(confirmed), late] {
+    for (const std::uint64_t number : confirmed) jobs.records.NoteConfirmed(number);
+    node.confirmed.Add(confirmed.size());
+    node.late.Add(late);
   });
   return call.ReplyOk();
+}
+
+// RQ would mark a job as failed if it stayed in the list to which its worker has moved it.
+Status LeaveIntermediateQueue(Call& call, std::string_view job) {
+  const int database = call.command.database;
+  const std::string_view queue = ClientKey(call.args[1]);
+  const std::string name = fmt::format("{}{}", queue, kRqIntermediateSuffix);
+  const std::optional<cluster::Layout>& layout = call.shard().layout;
+  if (!CheckKey(database, name).ok() ||
+      (layout && layout->SlotOf(database, name) != layout->SlotOf(database, queue)))
+    return OkStatus();
+  const std::string key = StoredKey(database, name);
+  ASSIGN_OR_RETURN(const Found value, call.InspectKey(key));
+  if (!value || !value->is_metadata || types::TypeOfMetadata(value->bytes) != types::Type::kList)
+    return OkStatus();
+  ASSIGN_OR_RETURN(types::Collection collection, call.Open(key, value, types::Type::kList));
+  types::List list(std::move(collection));
+  ASSIGN_OR_RETURN(const std::uint64_t removed, list.Remove(job, 1, types::ListEnd::kRight));
+  if (removed == 0) return OkStatus();
+  RETURN_IF_ERROR(list.Save());
+  return NotifyChange(call, kListEvent, "lrem", list.collection());
 }
 
 Status ReturnToList(Call& call, types::Collection queue, const types::Receipt& receipt) {
@@ -68,6 +84,8 @@ Status ReturnToList(Call& call, types::Collection queue, const types::Receipt& r
   types::List list(std::move(queue));
   RETURN_IF_ERROR(list.Push(receipt.end, elements));
   RETURN_IF_ERROR(list.Save());
+  if (elements.size() == 1 && IsQueueOfRq(ClientKey(call.args[1])))
+    RETURN_IF_ERROR(LeaveIntermediateQueue(call, elements.front()));
   return call.Notify(kListEvent, receipt.end == types::ListEnd::kLeft ? "lpush" : "rpush",
                      call.args[1]);
 }
@@ -102,21 +120,34 @@ Status ReturnElements(Call& call, const types::Receipt& receipt) {
   return ReturnToSortedSet(call, std::move(queue), receipt);
 }
 
+// Elements without a receipt come in the form of one. Their node never repeats the command.
+Status ReturnUnsentElements(Call& call) {
+  ASSIGN_OR_RETURN(const types::Receipt receipt, types::DecodeReceipt(call.args[3]));
+  RETURN_IF_ERROR(ReturnElements(call, receipt));
+  return call.ReplyOk();
+}
+
 Status ReturnReceipts(Call& call) {
-  std::uint64_t returned = 0;
+  if (call.args.size() == 4 && call.Is(2, "unsent")) return ReturnUnsentElements(call);
+  ShardJobs& jobs = *call.shard().jobs;
+  std::vector<std::uint64_t> numbers;
   std::string bytes;
   for (std::size_t i = 2; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const std::string key, ReceiptKeyAt(call, i));
+    ASSIGN_OR_RETURN(const std::uint64_t number, ReceiptNumberAt(call, i));
+    if (jobs.IsSending(number)) continue;
+    const std::string key = types::ReceiptKey(call.command.database, number);
     ASSIGN_OR_RETURN(const bool exists, call.records().Get(key, bytes));
     if (!exists) continue;
     ASSIGN_OR_RETURN(const types::Receipt receipt, types::DecodeReceipt(bytes));
     RETURN_IF_ERROR(ReturnElements(call, receipt));
     RETURN_IF_ERROR(call.Delete(key));
-    ++returned;
+    numbers.push_back(number);
   }
-  if (returned == 0) return call.ReplyOk();
-  call.AfterCommit([&service = call.service, returned, database = call.command.database,
+  if (numbers.empty()) return call.ReplyOk();
+  call.AfterCommit([&service = call.service, &jobs, numbers, database = call.command.database,
                     queue = std::string(call.args[1])] {
+    for (const std::uint64_t number : numbers) jobs.NoteReturned(number);
+    const std::size_t returned = numbers.size();
     service.jobs.returned.Add(returned);
     service.jobs.returns_by_queue.Add(queue, returned, service.clock.MonotonicNanos());
     service.logger.Info(
@@ -137,7 +168,7 @@ std::span<const CommandRow> SettleCommands() {
         .keys = kOneKey,
         .run = ConfirmReceipts,
         .flags = kFlags | kBlind},
-       {.syntax = "key RECEIVED|CLOSED number [number ...]",
+       {.syntax = "key RECEIVED|CLOSED|SENDING number [number ...]",
         .summary =
             "Deletes the receipts of jobs that a worker has received. Only the server runs it.",
         .cost = "O(m) for m receipts",
@@ -149,7 +180,7 @@ std::span<const CommandRow> SettleCommands() {
         .keys = kOneKey,
         .run = ReturnReceipts,
         .flags = kFlags},
-       {.syntax = "key number [number ...]",
+       {.syntax = "key number [number ...] | key UNSENT elements",
         .summary =
             "Puts the jobs of unconfirmed receipts back into their queue. Only the server runs it.",
         .cost = "O(m) for m jobs",

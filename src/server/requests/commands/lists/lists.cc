@@ -138,6 +138,9 @@ Status Move(Call& call, ListEnd from, ListEnd to) {
   call.reply.Bytes(element);
   if (call.args[1] == call.args[2]) return Rotate(call, source, from, to, element);
 
+  if (TakenJobs* const jobs =
+          MovesJobOfRq(call) ? call.TakeJobs(source.collection(), from) : nullptr)
+    jobs->Add(element);
   ASSIGN_OR_RETURN(types::List destination, OpenList(call, 2));
   RETURN_IF_ERROR(destination.Push(to, {&element, 1}));
   RETURN_IF_ERROR(SaveList(call, destination, PushEvent(to)));

@@ -129,11 +129,11 @@ Status ZRem(Call& call) {
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kSortedSet));
   types::SortedSet set(collection);
   const std::uint64_t old_size = set.size();
-  TakenJobs* const jobs = call.TakeJobs(collection);
+  TakenJobs* jobs = call.TakeJobs(collection);
   for (const std::string_view member : call.args.subspan(2)) {
     if (jobs != nullptr) {
       ASSIGN_OR_RETURN(const std::optional<double> score, set.Score(member));
-      if (score) jobs->Add(member, *score);
+      if (score && !jobs->Add(member, *score)) jobs = nullptr;
     }
     RETURN_IF_ERROR(set.Remove(member));
   }

@@ -154,6 +154,7 @@ void Part::Submit() {
   if (pipeline_->route == Route::kMaintenance)
     pipeline_->wait.end = context_->client_has_left ? WaitEnd::kTimeout : WaitEnd::kNone;
   pipeline_->wait.is_peer_lost.store(context_->is_peer_lost, std::memory_order_relaxed);
+  pipeline_->first_submitted = pipeline_->next;
   pipeline_->Send();
   context_->loop.outgoing.push_back(pipeline_);
 }
@@ -185,7 +186,7 @@ void Part::Refuse(const Error& why, const Error& unknown) {
   const Pipeline& pipeline = *pipeline_;
   const bool sends_away = is_unavailable_ || context_->loop.stopping_since;
   for (std::size_t i = from_; i < pipeline.commands().size(); i = pipeline.After(i)) {
-    if (sends_away && pipeline.WaitMsAt(i) && context_->session.CloseInsteadOfFailing(pipeline))
+    if (sends_away && pipeline.WaitMsAt(i) && context_->session.CloseInsteadOfFailing(pipeline, i))
       break;
     const CommandSpec* const spec = pipeline.commands()[i].spec;
     const bool is_unknown = may_have_run && spec != nullptr &&

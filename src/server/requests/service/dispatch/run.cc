@@ -1,6 +1,7 @@
 #include "service/dispatch/run.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -93,7 +94,7 @@ bool Run::GiveUpWaitingForView() {
   if (is_late_) return true;
   if (!context_.loop.stopping_since) return false;
   const bool has_effects = router_->holds_replies() || router_->has_open_command();
-  if ((has_effects && !blocked_) || !context_.session.CloseInsteadOfFailing(*pipeline_))
+  if ((has_effects && !blocked_) || !context_.session.CloseInsteadOfFailing(*pipeline_, next_))
     router_->GiveUp(TryAgain("the server is stopping"));
   return true;
 }
@@ -155,7 +156,7 @@ void Run::RecoverWait(Part& part) {
   // The client's own pipeline will be used again. The shard of a copy may still read this field.
   if (part.is_own()) wait.command = Wait::kNoCommand;
   if (blocked_->end == WaitEnd::kStopping && part.replies().starts_with('-') &&
-      context_.session.CloseInsteadOfFailing(*pipeline_))
+      context_.session.CloseInsteadOfFailing(*pipeline_, next_))
     part.replies().clear();
 }
 
@@ -214,9 +215,13 @@ void Run::Answer(std::size_t end, std::string& replies) {
 
 void Run::ReportTickets() {
   std::vector<ReceiptTicket>& tickets = pipeline_->outcome.tickets;
-  for (const ReceiptTicket& ticket : tickets)
-    context_.service.jobs.seen_workers.NoteJob(ticket.queue);
-  if (may_drop_jobs_ || context_.session.closing) return tickets.clear();
+  for (const ReceiptTicket& ticket : tickets) {
+    if (!ticket.is_of_job()) continue;
+    context_.service.jobs.NoteJobIn(DatabaseOf(ticket.queue));
+    context_.service.jobs.seen_queues.Add(ticket.queue);
+  }
+  if (context_.session.closing) return tickets.clear();
+  if (may_drop_jobs_) std::erase_if(tickets, std::mem_fn(&ReceiptTicket::is_of_job));
   if (router_ != nullptr && router_->holds_replies()) return;
   if (context_.receipts == nullptr) context_.receipts = std::make_unique<ReceiptNews>();
   ReceiptNews& news = *context_.receipts;

@@ -10,15 +10,11 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "service/errors.h"
+#include "service/jobs/libraries.h"
 #include "service/settings.h"
 
 namespace beachdb::service {
 namespace {
-
-constexpr std::pair<std::string_view, std::string_view> kPatternsOfLibraries[] = {
-    {"sidekiq", "queue:*"},      {"sidekiq", "schedule"},     {"sidekiq", "retry"},
-    {"huey", "huey.redis.*"},    {"huey", "huey.schedule.*"}, {"rq", "rq:queue:*"},
-    {"resque", "resque:queue:*"}};
 
 std::string PatternOfExactly(std::string_view key) {
   std::string pattern;
@@ -37,6 +33,7 @@ Result<JobQueues> JobQueues::Parse(std::string_view text) {
     return InvalidArgument("the list is too long: the limit is 4 KiB; use wildcards");
   JobQueues queues;
   queues.text_ = text;
+  if (queues.is_off()) return queues;
   while (!text.empty()) {
     std::string_view entry = text.substr(0, text.find(','));
     text.remove_prefix(std::min(text.size(), entry.size() + 1));
@@ -49,9 +46,8 @@ Result<JobQueues> JobQueues::Parse(std::string_view text) {
 
 Status JobQueues::AddEntry(std::string_view entry) {
   const std::size_t before = patterns_.size();
-  for (const auto& [library, pattern] : kPatternsOfLibraries) {
-    if (entry == library) patterns_.emplace_back(pattern);
-  }
+  if (entry == "off") return InvalidArgument("off must be the only entry");
+  for (const std::string_view pattern : UsualKeysOf(entry)) patterns_.emplace_back(pattern);
   if (entry == "celery") entry = "celery:celery";
   const std::string_view name = entry.substr(entry.find(':') + 1);
   if (entry.starts_with("key:") && !name.empty()) {
@@ -63,10 +59,10 @@ Status JobQueues::AddEntry(std::string_view entry) {
     patterns_.push_back(PatternOfExactly(name) + "\x06\x16*");  // the lists of the priorities
   }
   if (patterns_.size() > before) return OkStatus();
-  return InvalidArgument(
-      fmt::format("expected celery, celery:QUEUE, sidekiq, huey, rq, resque, key:NAME or a pattern "
-                  "with a wildcard, found '{}'",
-                  EscapeBytes(entry)));
+  return InvalidArgument(fmt::format(
+      "expected off, celery, celery:QUEUE, sidekiq, huey, rq, resque, key:NAME or a pattern "
+      "with a wildcard, found '{}'",
+      EscapeBytes(entry)));
 }
 
 bool JobQueues::Matches(std::string_view client_key) const {
@@ -90,7 +86,8 @@ std::shared_ptr<const JobOptions> SharedJobOptions::Get() const {
 
 void SharedJobOptions::Set(JobOptions options) {
   MutexLock lock(mu_);
-  is_on_ = !options.queues.patterns().empty();
+  is_on_ = !options.queues.is_off();
+  selects_keys_ = !options.queues.patterns().empty();
   options_ = std::make_shared<const JobOptions>(std::move(options));
 }
 

@@ -6,6 +6,8 @@
 
 #include "base/hash.h"
 #include "base/strings.h"
+#include "service/jobs/libraries.h"
+#include "service/keyspace.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -18,20 +20,25 @@ bool RecentFailure::IsWithin(std::uint32_t seconds, std::uint64_t now) const {
 void ReturnsByQueue::Add(const std::string& stored_key, std::uint64_t receipts, std::uint64_t now) {
   MutexLock lock(mu_);
   const auto [entry, is_new] = table_.queues.try_emplace(stored_key);
-  entry->second = {entry->second.receipts + receipts, now};
+  entry->second = {entry->second.receipts + receipts, std::max(entry->second.latest_at, now)};
   if (is_new) bytes_ += kBytesPerQueue + stored_key.size();
   while (bytes_ > kBytesMax) {
     const auto oldest = std::ranges::min_element(
         table_.queues, {}, [](const auto& queue) { return queue.second.latest_at; });
     bytes_ -= kBytesPerQueue + oldest->first.size();
+    table_.has_forgotten = table_.has_forgotten || oldest->second.receipts > 0;
     table_.queues.erase(oldest);
-    table_.has_forgotten = true;
   }
 }
 
 ReturnsByQueue::Table ReturnsByQueue::Copy() const {
   MutexLock lock(mu_);
   return table_;
+}
+
+bool NodeJobs::IsQueue(std::string_view stored_key) const {
+  const std::string_view key = ClientKey(stored_key);
+  return seen_queues.Contains(stored_key) || IsQueueOfRq(key) || options.Get()->queues.Matches(key);
 }
 
 void NodeJobs::NoteUnmatched(std::string_view client_key) {
@@ -41,10 +48,11 @@ void NodeJobs::NoteUnmatched(std::string_view client_key) {
     if (unmatched_.size() == kLoggedKeysMax || !unmatched_.insert(Hash64(client_key)).second)
       return;
   }
-  logger_.Info(fmt::format(
-      "a blocking pop uses the key '{0}', which gets no receipts: if its library needs them, add "
-      "key:{0} to job-queues, or celery:{0} for a queue of Celery",
-      EscapeBytes(client_key)));
+  logger_.Info(
+      fmt::format("a blocking pop uses the key '{0}', which gets no receipts: if its elements are "
+                  "jobs that may "
+                  "run twice, add key:{0} to job-queues",
+                  EscapeBytes(client_key)));
 }
 
 void NodeJobs::NoteOmitted(std::string_view client_key, const Error& why, std::uint64_t now) {

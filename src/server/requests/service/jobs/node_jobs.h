@@ -2,6 +2,7 @@
 // Thread safety: thread-safe.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -12,33 +13,23 @@
 #include "base/logger.h"
 #include "base/mutex.h"
 #include "service/jobs/job_options.h"
-#include "service/jobs/seen_workers.h"
+#include "service/jobs/seen_queues.h"
 #include "service/status/relaxed_atomic.h"
 
 namespace beachdb::service {
 
-// Remembers the latest failure that may have kept a worker from recording its job. Celery then
-// drops the job and closes its connections cleanly, so a close proves nothing for some time.
+// Remembers when the latest failure of some kind has happened.
 class RecentFailure {
  public:
-  void Note(std::uint64_t now) {
-    after_ = now + 1;
-    first_later_receipt_ = UINT64_MAX;
-  }
+  void Note(std::uint64_t now) { after_ = now + 1; }
   bool IsWithin(std::uint32_t seconds, std::uint64_t now) const;
-  // A sequencer notes the number of each new receipt, to tell those that follow the failure.
-  void NoteReceipt(std::uint64_t number) {
-    if (first_later_receipt_ == UINT64_MAX) first_later_receipt_ = number;
-  }
-  std::uint64_t first_later_receipt() const { return first_later_receipt_; }
 
  private:
   RelaxedAtomic after_;  // in monotonic nanoseconds, or 0 before the first failure
-  RelaxedAtomic first_later_receipt_ = UINT64_MAX;
 };
 
-// Counts the returned receipts of each queue. To stay within kBytesMax, it forgets the queues whose
-// latest return is the oldest.
+// Lists the queues from which jobs were taken, and counts their returned receipts. To stay within
+// kBytesMax, it forgets the queues whose latest return is the oldest.
 class ReturnsByQueue {
  public:
   static constexpr std::size_t kBytesMax = 256u << 10;
@@ -66,30 +57,34 @@ class NodeJobs {
  public:
   NodeJobs(const Settings& settings, const Logger& logger) : options(settings), logger_(logger) {}
 
-  // Logs a key that a blocking pop has used although job-queues does not select it. Celery's queues
-  // have no common prefix, so one is easily forgotten. It logs the first hundred keys, once each.
+  // Returns whether a job was taken from the database, as far as this node's replicas and clients
+  // show, or whether a client has used the keys of a job library there.
+  bool HasHadJobs(int database) const { return (job_databases_ >> database & 1) != 0; }
+  void NoteJobIn(int database) {
+    if (!HasHadJobs(database)) job_databases_ |= 1u << database;
+  }
+
+  // Logs a key from which a blocking pop has taken an opaque element, which gets no receipt. It
+  // logs the first hundred keys, once each.
   void NoteUnmatched(std::string_view client_key) EXCLUDES(mu_);
   // Counts a receipt that could not be written, and logs it at most once a minute.
   void NoteOmitted(std::string_view client_key, const Error& why, std::uint64_t now);
 
   // Returns whether the engine key is known as a job queue without a look at its elements.
-  bool IsQueue(std::string_view stored_key) const {
-    return seen_workers.HasQueue(stored_key) ||
-           options.Get()->queues.Matches(ClientKey(stored_key));
-  }
+  bool IsQueue(std::string_view stored_key) const;
 
   // These options follow the root (see StoredOptions). They decide how this node treats its
   // connections. Shard::job_options decides which commands get receipts.
   SharedJobOptions options;
-  RecentFailure refused_write;   // The node has answered a write with TRYAGAIN or UNKNOWN.
-  RelaxedAtomic refused_pushes;  // counts those writes that named a job queue
+  RelaxedAtomic refused_pushes;  // counts the pushes of jobs that got TRYAGAIN or UNKNOWN
   // reports/metric_export.cc describes these counters of receipts.
   RelaxedAtomic open, written, confirmed, returned, omitted, late, failed_returns;
   ReturnsByQueue returns_by_queue;
-  SeenWorkers seen_workers;
+  SeenQueues seen_queues;
 
  private:
   const Logger& logger_;
+  std::atomic<unsigned> job_databases_{0};  // one bit for each database
   RelaxedAtomic next_warning_at_;
   Mutex mu_;
   std::set<std::uint64_t> unmatched_ GUARDED_BY(mu_);  // the hashes of the logged keys

@@ -1,6 +1,7 @@
 #include "service/jobs/taken_jobs.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 #include <span>
 #include <utility>
@@ -9,33 +10,51 @@
 #include "base/try.h"
 #include "protocol/reply_size.h"
 #include "service/call.h"
+#include "service/jobs/shard_jobs.h"
 #include "service/write/low_space.h"
 #include "types/receipt.h"
 
 namespace beachdb::service {
 
-TakenJobs::TakenJobs(Call& call)
-    : call_(call), options_(call.shard().job_options.Get()), charge_(call.service.memory) {}
+TakenJobs::TakenJobs(Call& call) : call_(call), charge_(call.service.memory) {}
+
+bool TakenJobs::is_script() const { return call_.command.spec->has(kScripting); }
 
 bool TakenJobs::Begin(const types::Collection& queue, types::ListEnd end) {
   if (!qualifies_) return false;
   if (elements_ > 0) return queue.name() == queue_ && end == end_;
-  if (!options_->queues.Matches(ClientKey(queue.name()))) {
-    if (call_.command.spec->timeout != Timeout::kNone)
-      call_.service.jobs.NoteUnmatched(ClientKey(queue.name()));
-    return false;
-  }
+  const Shard& shard = call_.shard();
+  is_selected_ = shard.job_options.selects_keys() &&
+                 shard.job_options.Get()->queues.Matches(ClientKey(queue.name()));
+  if (!is_selected_ && !shard.jobs->UsesElements()) return false;
   queue_ = queue.name();
+  expires_at_ms_ = queue.expires_at_ms;
   type_ = queue.metadata.type;
   end_ = end;
-  receipt_ = types::EncodeReceipt(
-      {type_, end, queue.expires_at_ms, static_cast<std::uint64_t>(call_.now_ms()), queue_});
   return true;
+}
+
+bool TakenJobs::Admit(std::string_view element) {
+  const std::string_view key = ClientKey(queue_);
+  ElementTraits traits = Recognize(key, type_, element);
+  if (is_selected_) traits.kind = ElementKind::kJob;
+  traits_ = elements_ == 0 ? traits : ElementTraits{std::min(traits_.kind, traits.kind)};
+  if (traits_.kind != ElementKind::kOpaque) return true;
+  // Most such keys are locks. Only a user of Huey or of the option may want to select one.
+  if (call_.command.spec->timeout != Timeout::kNone &&
+      (call_.shard().job_options.selects_keys() || key.starts_with("huey.")))
+    call_.service.jobs.NoteUnmatched(key);
+  return false;
 }
 
 bool TakenJobs::Add(std::string_view element, double score) {
   has_added_ = true;
-  if (!omission_.ok()) return false;
+  qualifies_ = qualifies_ && (!omission_.ok() || Admit(element));
+  if (!qualifies_ || !omission_.ok()) return false;
+  if (elements_ == 0) {
+    receipt_ = types::EncodeReceipt(
+        {type_, end_, expires_at_ms_, static_cast<std::uint64_t>(call_.now_ms()), queue_});
+  }
   element_bytes_ += element.size();
   const std::size_t size = receipt_.size() + element.size();
   // The return writes each element with keys of its own, and must stay within CommandWriteBytes.
@@ -62,12 +81,24 @@ void TakenJobs::NoteScriptWrite(WriteSet::Mark before) {
 
 ReceiptTicket::Taker TakenJobs::taker() const {
   using enum ReceiptTicket::Taker;
-  if (!call_.command.spec->has(kScripting)) return kPop;
+  if (traits_.kind == ElementKind::kMessage) return kMessage;
+  if (!is_script()) return kPop;
   return type_ == types::Type::kSortedSet ? kScheduler : kScript;
 }
 
+ReceiptTicket TakenJobs::TicketFor(std::uint64_t number) const {
+  const std::shared_ptr<const JobOptions> options = call_.shard().job_options.Get();
+  ReceiptTicket ticket{queue_, number, taker(), options->hold_seconds, options->trusts_close};
+  ShardJobs& jobs = *call_.shard().jobs;
+  if (ticket.taker == ReceiptTicket::Taker::kPop && jobs.records.IsExpected(queue_, traits_)) {
+    ticket.trusts_close = false;
+    if (jobs.UsesElements()) ticket.taker = ReceiptTicket::Taker::kRecorder;
+  }
+  return ticket;
+}
+
 bool TakenJobs::IsHandedOver(std::string_view reply) const {
-  if (taker() == ReceiptTicket::Taker::kPop) return true;
+  if (!is_script()) return true;
   if (reply.size() < elements_ + element_bytes_) return false;
   if (!omission_.ok()) return true;  // Some elements are unknown, so only the size can decide.
   const Result<types::Receipt> receipt = types::DecodeReceipt(receipt_);
@@ -82,7 +113,7 @@ bool TakenJobs::IsHandedOver(std::string_view reply) const {
 Status TakenJobs::Finish(std::string_view reply) {
   if (!qualifies_ || elements_ == 0 || !IsHandedOver(reply)) return OkStatus();
   if (call_.writes().refuses_jobs && taker() == ReceiptTicket::Taker::kScheduler) {
-    NoteRefusedWrite(call_.shard());
+    call_.service.metrics.writes_refused.Add();
     return NoSpaceForJobs();
   }
   const WriteSet::Mark before = call_.writes().mark();
@@ -112,7 +143,6 @@ Status TakenJobs::WriteReceipt() {
     ASSIGN_OR_RETURN(number, types::DecodeLastReceipt(last->bytes));
   }
   ++number;
-  call_.shard().recent_failure.NoteReceipt(number);
   RETURN_IF_ERROR(call_.Write({.key = types::kLastReceiptKey,
                                .value = types::EncodeLastReceipt(number),
                                .is_metadata = true,
@@ -120,12 +150,22 @@ Status TakenJobs::WriteReceipt() {
   RETURN_IF_ERROR(call_.Write({.key = types::ReceiptKey(DatabaseOf(queue_), number),
                                .value = receipt_,
                                .purpose = purpose}));
+  ShardJobs& shard_jobs = *call_.shard().jobs;
+  if (traits_.kind == ElementKind::kJob) RETURN_IF_ERROR(shard_jobs.NoteJob(call_, queue_));
+  if (traits_.identity != 0) shard_jobs.records.Add(call_, number, queue_, traits_);
   std::vector<ReceiptTicket>& tickets = call_.pipeline.outcome.tickets;
-  tickets.push_back({queue_, number, taker(), options_->hold_seconds, options_->trusts_close});
+  tickets.push_back(TicketFor(number));
   // An undone number is assigned again, so its ticket would confirm another client's job.
   call_.writes().AddHook({.on_commit = [&jobs = call_.service.jobs] { jobs.written.Add(); },
                           .on_rollback = [&tickets] { tickets.pop_back(); }});
   return OkStatus();
+}
+
+bool MovesJobOfRq(Call& call) {
+  const std::string_view source = call.args[1], destination = call.args[2];
+  return call.may_block() && destination.starts_with(source) &&
+         destination.substr(source.size()) == kRqIntermediateSuffix &&
+         IsQueueOfRq(ClientKey(source)) && call.shard().jobs->UsesElements();
 }
 
 }  // namespace beachdb::service

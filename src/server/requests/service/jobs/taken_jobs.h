@@ -1,7 +1,8 @@
-// Collects the elements that one pop or script removes from a job queue, and writes their receipt
-// in the same batch. See docs/internals/receipts.md.
+// Collects the jobs or messages that one pop or script removes from a queue, and writes their
+// receipt in the same batch. See docs/internals/receipts.md. If a command takes elements of several
+// kinds, the lowest ElementKind holds for all, so that no element returns more often than it may.
 //
-// A script gets a receipt only if all its writes remove elements from one end of one job queue, and
+// A script gets a receipt only if all its writes remove elements from one end of one queue, and
 // if its reply has all those elements. Other scripts move, acknowledge or discard their jobs.
 //
 // Thread safety: none. Lifetime: an object serves one run of one command, on the sequencer.
@@ -9,12 +10,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 
 #include "server_base/receipt_ticket.h"
-#include "service/jobs/job_options.h"
+#include "service/jobs/libraries.h"
 #include "service/limits/budget.h"
 #include "service/write/write_set.h"
 #include "types/collection.h"
@@ -35,7 +35,7 @@ class TakenJobs {
   // Announces that a handler is about to remove elements from `queue`. Returns whether it must pass
   // them to Add. Handlers use Call::TakeJobs.
   bool Begin(const types::Collection& queue, types::ListEnd end);
-  // Adds an element, starting with the outermost. Returns false once the receipt must be omitted.
+  // Adds an element, starting with the outermost. Returns false once there will be no receipt.
   bool Add(std::string_view element, double score = 0);
   // Notes a writing command of the script, which has made the changes since `before`.
   void NoteScriptWrite(WriteSet::Mark before);
@@ -45,15 +45,21 @@ class TakenJobs {
   Status Finish(std::string_view reply);
 
  private:
+  bool is_script() const;
+  // Examines an element, and returns whether the elements so far need a receipt.
+  bool Admit(std::string_view element);
+  ReceiptTicket TicketFor(std::uint64_t number) const;
   ReceiptTicket::Taker taker() const;
   bool IsHandedOver(std::string_view reply) const;
   Status WriteReceipt();
 
   Call& call_;
-  const std::shared_ptr<const JobOptions> options_;
   bool qualifies_ = true;
-  bool has_added_ = false;  // true if the script's present command has called Add
+  bool has_added_ = false;    // true if the script's present command has called Add
+  bool is_selected_ = false;  // true if job-queues selects the queue
+  ElementTraits traits_;      // Several elements have only a kind.
   std::string queue_;
+  std::uint64_t expires_at_ms_ = 0;
   types::Type type_ = types::Type::kList;
   types::ListEnd end_ = types::ListEnd::kLeft;
   std::string receipt_;  // in its encoded form
@@ -62,5 +68,8 @@ class TakenJobs {
   Charge charge_;
   Status omission_;  // the reason why the receipt cannot be written
 };
+
+// Returns whether the call, which moves an element between lists, takes a job for a worker of RQ.
+bool MovesJobOfRq(Call& call);
 
 }  // namespace beachdb::service

@@ -24,13 +24,8 @@ bool GuardsJobQueues(const Shard& shard) {
 
 Error NoSpaceForJobs() {
   return {Code::kNoSpace,
-          "the disk is almost full, and job-queues keeps the rest of it for the workers; let them "
+          "the disk is almost full, and the rest of it is kept for the workers; let them "
           "drain the queues, or free disk space"};
-}
-
-void NoteRefusedWrite(Shard& shard) {
-  shard.recent_failure.Note(shard.service.clock.MonotonicNanos());
-  shard.service.metrics.writes_refused.Add();
 }
 
 bool FreeSpaceMeter::IsNearlyFull(const Shard& shard) {
@@ -45,6 +40,11 @@ bool FreeSpaceMeter::IsNearlyFull(const Shard& shard) {
   if (!std::exchange(has_failed_, !free_bytes.ok()) && has_failed_)
     service.logger.Warning("cannot measure the free disk space: " + free_bytes.error().message());
   is_nearly_full_ = free_bytes.ok() && *free_bytes < 2 * mark;
+  if (is_nearly_full_ && !shard.job_options.selects_keys()) {
+    // A small volume is always below the mark. Without an option, it must still take jobs.
+    const Result<RangeEstimate> data = shard.db.Current()->EstimateRange();
+    is_nearly_full_ = !data.ok() || *free_bytes < data->bytes;
+  }
   return is_nearly_full_;
 }
 

@@ -20,13 +20,12 @@ std::uint64_t LowSpaceMark(const Settings& settings);
 // Returns whether the shard refuses new jobs when its disk is nearly full.
 bool GuardsJobQueues(const Shard& shard);
 Error NoSpaceForJobs();
-// Counts a refused write. It may make a worker drop its job (see RecentFailure).
-void NoteRefusedWrite(Shard& shard);
 
 // Measures the free disk space of a standalone server. Thread safety: none.
 class FreeSpaceMeter {
  public:
-  // Returns whether less than twice the low-space mark is free. It measures ten times per second,
+  // Returns whether less than twice the low-space mark is free. Unless job-queues selects keys,
+  // the database must also be larger than the free space. It measures ten times per second,
   // and more often under large writes. If that fails, it logs the error and returns false.
   bool IsNearlyFull(const Shard& shard);
   void NoteWritten(std::uint64_t bytes) { unmeasured_bytes_ += bytes; }

@@ -106,7 +106,7 @@ struct Change {
     kSync,         // Makes all earlier writes durable.
   };
   // Decides whether a put is admitted when disk space is short (see Proposal::RunNext).
-  enum class Purpose : std::uint8_t { kNewData, kPush, kRemoval, kReceipt };
+  enum class Purpose : std::uint8_t { kNewData, kPush, kRemoval, kReceipt, kRefusedJob };
   What what = What::kPut;
   std::string_view key = {};
   std::string_view value = {};
