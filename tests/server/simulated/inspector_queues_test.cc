@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "tests/server/simulated/inspector_client.h"
+#include "tests/support/job_samples.h"
 #include "types/receipt.h"
 
 namespace beachdb::server_test::inspector_queues_test {
@@ -92,13 +93,32 @@ SIM_TEST(InspectorQueuesTest, WaitingWorkersRevealQueuesWithoutTheOption) {
   Pass();
   InspectorClient get(*this);
   const std::string reply = get("queues");
-  EXPECT_EQ(JsonField(reply, "state"), "off");
+  EXPECT_EQ(JsonField(reply, "state"), "on");
   EXPECT_EQ(NamesIn(reply), "0:a 0:b 0:z ");
   EXPECT_EQ(Figures(reply, "b", {"type", "length", "waiters", "selected"}), "list 0 2 false");
   EXPECT_EQ(Figures(reply, "z", {"type", "waiters"}), "zset 1");
   Ask("LPUSH a job");
   EXPECT_EQ(NamesIn(get("queues")), "0:b 0:z ");
   EXPECT_EQ(Figures(get("queues"), "b", {"waiters"}), "1");
+}
+
+SIM_TEST(InspectorQueuesTest, WithoutTheOptionTheFirstElementShowsTheProtection) {
+  RespClient client = Connect();
+  client.AskWords({"RPUSH", "mail", job_samples::CeleryTask("1"), job_samples::CeleryTask("2")});
+  client.AskWords({"RPUSH", "queue:events", job_samples::Message()});
+  client.Ask("RPUSH huey.redis.a x\nRPUSH rq:queue:a 1\nRPUSH other x\nLPOP mail");
+  client.Ask("QUIT");
+  Pass();
+  const auto protections = [this] {
+    const std::string reply = InspectorClient(*this)("queues");
+    std::string all;
+    for (const char* key : {"mail", "queue:events", "huey.redis.a", "rq:queue:a", "other"})
+      all += Figures(reply, key, {"protection"}) + " ";
+    return all + JsonField(reply, "state");
+  };
+  EXPECT_EQ(protections(), "jobs messages none jobs absent on");
+  Ask("CONFIG SET job-queues off");
+  EXPECT_EQ(protections(), "none none none none absent off");
 }
 
 SIM_TEST(InspectorQueuesTest, AnAgeComesOnlyFromATimeThatTheLibraryHasStored) {

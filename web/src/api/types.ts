@@ -472,6 +472,7 @@ export interface Queue {
   type: string | null;
   length: number;
   selected: boolean;
+  protection: "jobs" | "messages" | "none" | null;
   oldest_job: { since: string; age_ms: number } | null;
   waiters: number | null;
   receipts: number;

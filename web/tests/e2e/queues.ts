@@ -5,19 +5,19 @@ import type { Scenario } from "../support/tab";
 const MARKUP = "<img/src=x/onerror=alert(1)>";
 
 export async function queueTests(scenario: Scenario): Promise<void> {
-  const plain = await Server.start();
+  const plain = await Server.start({ "job-queues": "off" });
   // In the strict mode, the receipts of redis-cli stay open after it has ended.
   const strict = { "job-queues": `sidekiq,key:${MARKUP}`, "job-queues-trust-close": "no" };
   const holding = await Server.start({ ...strict, "job-queues-hold": "600s" });
   const returning = await Server.start({ ...strict, "job-queues-hold": "1s" });
   returning.send("LPUSH queue:lost a", "RPOP queue:lost");
 
-  await scenario("without the option, the view explains it and shows the workers", async (tab) => {
+  await scenario("with receipts off, the view explains it and shows the workers", async (tab) => {
     await tab.open(plain.url, "queues");
     await tab.sees(/Receipts are off.*No queues/);
     const stopWaiting = plain.repeat("BRPOP", "celery", "0");
     try {
-      await tab.sees(/celery Not in job-queues 0list0–100/, tab.page.getByRole("row"));
+      await tab.sees(/celery No receipts 0list0–100/, tab.page.getByRole("row"));
     } finally {
       stopWaiting();
     }

@@ -1,10 +1,12 @@
 // Implements the route `queues`, which describes one page of the job queues of a shard.
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <ctime>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <numeric>
@@ -28,6 +30,7 @@
 #include "inspector/views.h"
 #include "protocol/words.h"
 #include "reports/cluster_diagnosis.h"
+#include "service/jobs/libraries.h"
 #include "service/jobs/node_jobs.h"
 #include "service/keyspace.h"
 #include "service/service.h"
@@ -74,6 +77,7 @@ class QueuePage {
       : call_(call), first_(std::move(first)), limit_(limit) {}
 
   // These two functions end the page at the key at which the budget ends.
+  // AddKeys also adds the usual keys of the libraries.
   Status AddKeys(const service::JobQueues& selected, ScanBudget& budget);
   void AddWaiters(ScanBudget& budget);
   void AddReceipt(const types::Receipt& receipt);
@@ -115,14 +119,18 @@ service::KeyRange RangeOfPattern(std::string_view pattern) {
 }
 
 Status QueuePage::AddKeys(const service::JobQueues& selected, ScanBudget& budget) {
-  std::vector<service::KeyRange> ranges(selected.patterns().size());
-  std::ranges::transform(selected.patterns(), ranges.begin(), RangeOfPattern);
+  ASSIGN_OR_RETURN(const auto usual, service::JobQueues::Parse("celery,sidekiq,rq,resque,huey"));
+  std::vector<service::KeyRange> ranges;
+  for (const service::JobQueues* queues : {&selected, &usual})
+    std::ranges::transform(queues->patterns(), std::back_inserter(ranges), RangeOfPattern);
   for (const auto& [database, range] : InEachDatabase(std::move(ranges))) {
     KeyScanner keys(call_, database, range);
     for (; keys.FindOwnKey(budget) && !IsBeyond(NameOfQueue(keys.at().key())); keys.Next()) {
       budget.CountItem();
       const std::optional<types::Metadata> metadata = keys.metadata();
-      if (!metadata || !IsQueueType(metadata->type) || !selected.Matches(keys.key())) continue;
+      if (!metadata || !IsQueueType(metadata->type) ||
+          !(selected.Matches(keys.key()) || usual.Matches(keys.key())))
+        continue;
       if (QueueFacts* const queue = Admit(keys.at().key())) queue->type = metadata->type;
     }
     RETURN_IF_ERROR(keys.status());
@@ -388,11 +396,27 @@ Result<std::optional<JobTime>> TimeOfFirstJob(const Call& call, types::SnapshotR
 
 // ---- the route ---------------------------------------------------------------------------------
 
+// Returns the kind of the first element of a list or a sorted set, and nullopt for a set.
+Result<std::optional<service::ElementKind>> KindOfFirstElement(types::Collection& queue) {
+  std::optional<service::ElementKind> kind;
+  const auto examine = [&](std::string_view element, double /*score*/ = 0) -> Result<bool> {
+    kind = service::Recognize(service::ClientKey(queue.name()), queue.metadata.type, element).kind;
+    return false;
+  };
+  if (queue.metadata.type == types::Type::kList) {
+    RETURN_IF_ERROR(types::List(queue).Visit({0, 1}, types::ListEnd::kLeft, examine));
+  } else if (queue.metadata.type == types::Type::kSortedSet) {
+    RETURN_IF_ERROR(types::SortedSet(queue).VisitRanks({0, 1}, ScanOrder::kForward, examine));
+  }
+  return kind;
+}
+
 // The state of a queue's own key.
 struct QueueContents {
   std::optional<types::Type> type;  // nullopt if the key does not exist
   std::uint64_t length = 0;
   std::optional<JobTime> first_job;
+  std::optional<service::ElementKind> kind;
 };
 
 class QueueReport {
@@ -408,6 +432,7 @@ class QueueReport {
   std::optional<std::string> LeaderAddress() const;
   Result<QueueContents> ReadContents(const QueueName& name);
   std::string JobTimeJson(const JobTime& time) const;
+  std::string ProtectionJson(std::string_view key, const QueueContents& contents) const;
   std::string QueueJson(const QueueName& name, const QueueFacts& facts,
                         const QueueContents& contents) const;
 
@@ -466,7 +491,7 @@ JsonObject QueueReport::NodeJson() const {
                                   .Add("trust_close", options_->trusts_close)
                                   .Text();
   return JsonObject()
-      .Add("state", options_->queues.patterns().empty() ? "off" : "on")
+      .Add("state", options_->queues.is_off() ? "off" : "on")
       .Raw("options", call_.user().admin ? options : "null")
       .Add("leads", leads())
       .Raw("leader", JsonTextOrNull(LeaderAddress()))
@@ -505,7 +530,15 @@ Result<QueueContents> QueueReport::ReadContents(const QueueName& name) {
                    types::Collection::Open(records_, {stored, value, lookup.expires_at_ms}));
   contents.length = queue.metadata.count;
   ASSIGN_OR_RETURN(contents.first_job, TimeOfFirstJob(call_, records_, queue));
+  ASSIGN_OR_RETURN(contents.kind, KindOfFirstElement(queue));
   return contents;
+}
+
+std::string QueueReport::ProtectionJson(std::string_view key, const QueueContents& contents) const {
+  constexpr std::array kNames = {"none", "messages", "jobs"};
+  if (options_->queues.is_off()) return JsonQuote("none");
+  if (options_->queues.Matches(key) || service::IsQueueOfRq(key)) return JsonQuote("jobs");
+  return contents.kind ? JsonQuote(kNames[static_cast<std::size_t>(*contents.kind)]) : "null";
 }
 
 std::string QueueReport::JobTimeJson(const JobTime& time) const {
@@ -531,6 +564,7 @@ std::string QueueReport::QueueJson(const QueueName& name, const QueueFacts& fact
       .Raw("type", type ? JsonQuote(types::NameOf(*type)) : "null")
       .Add("length", contents.length)
       .Add("selected", options_->queues.Matches(name.second))
+      .Raw("protection", ProtectionJson(name.second, contents))
       .Raw("oldest_job", contents.first_job ? JobTimeJson(*contents.first_job) : "null")
       .Raw("waiters", leads() ? std::to_string(facts.waiters) : "null")
       .Add("receipts", facts.receipts)

@@ -35,7 +35,7 @@ function QueueRow({ queue, reply }: { queue: Queue; reply: Queues }) {
         <a href={href("keys", { db, key })}>
           <EscapedText text={key} />
         </a>{" "}
-        {!queue.selected && <Badge tone="sand">Not in job-queues</Badge>}{" "}
+        {queue.protection === "none" && <Badge tone="sand">No receipts</Badge>}{" "}
         {queue.wrong_type && (
           <>
             <Badge tone="error">Jobs cannot return</Badge>

@@ -18,9 +18,8 @@ function Notices({ reply }: { reply: Queues }) {
     <>
       {reply.state === "off" && (
         <Notice tone="info" title="Receipts are off">
-          A job is lost if a failure keeps the reply of a pop from its worker. To get such jobs back
-          and to list their queues here, name your libraries, as in{" "}
-          <code>--job-queues celery,sidekiq</code>. Your jobs must then be safe to run twice.
+          A job is lost if a failure keeps the reply of a pop from its worker. To get such jobs
+          back, run <code>CONFIG SET job-queues ""</code>. Your jobs must then be safe to run twice.
         </Notice>
       )}
       {!reply.leads && (
@@ -46,8 +45,8 @@ function QueueList({ reply }: { reply: Queues }) {
       {queues.length > 0 && <QueueTable reply={reply} />}
       {queues.length === 0 && next === null && (
         <Empty icon="inbox" title="No queues">
-          A queue appears while job-queues selects it and it has jobs, or while it has waiting
-          workers or receipts.
+          A queue appears once a worker waits on it or takes a job from it. It appears earlier if it
+          has a library's usual name, or if job-queues selects it.
         </Empty>
       )}
       {next !== null && queues.length < PAGE_SIZE && (
