@@ -2,13 +2,16 @@
 
 #include <array>
 
+#include <fmt/format.h>
+
 #include "base/try.h"
 
 namespace beachdb::rdb {
 
 void PackedElement::AppendTo(std::string& out) const {
   if (integer) {
-    out += std::to_string(*integer);
+    const fmt::format_int digits(*integer);
+    out.append(digits.data(), digits.size());
   } else {
     out += text;
   }
@@ -50,26 +53,27 @@ bool PackedElements::TakeHeader() {
   return true;
 }
 
-Result<PackedElement> PackedElements::Next() {
-  RETURN_IF_ERROR(input_.CountElement());
-  PackedElement element;
-  switch (packing_) {
-    case Packing::kListpack:
-      element = TakeFromListpack();
-      break;
-    case Packing::kZiplist:
-      element = TakeFromZiplist();
-      break;
-    case Packing::kIntset:
-      element = TakeInteger(integer_size_);
-      break;
-    case Packing::kZipmap:
-      element = TakeFromZipmap();
-      break;
-  }
+PackedElement PackedElements::TakeElement() {
   ++taken_;
+  if (packing_ == Packing::kListpack) return TakeFromListpack();
+  if (packing_ == Packing::kZiplist) return TakeFromZiplist();
+  return packing_ == Packing::kIntset ? TakeInteger(integer_size_) : TakeFromZipmap();
+}
+
+Status PackedElements::CheckTaken() {
   if (is_malformed_ || (count_ && empty() != (taken_ == *count_))) return Malformed();
+  return input_.CountElement();
+}
+
+Result<PackedElement> PackedElements::Next() {
+  const PackedElement element = TakeElement();
+  RETURN_IF_ERROR(CheckTaken());
   return element;
+}
+
+Status PackedElements::AppendNext(std::string& out) {
+  TakeElement().AppendTo(out);
+  return CheckTaken();
 }
 
 Result<std::int64_t> PackedElements::NextInteger() {
@@ -141,7 +145,7 @@ PackedElement PackedElements::TakeFromZipmap() {
   std::uint64_t size = TakeFixed(1);
   if (size == 0xff) is_malformed_ = true;
   if (size == 0xfe) size = TakeFixed(4);
-  const bool is_value = taken_ % 2 == 1;
+  const bool is_value = taken_ % 2 == 0;
   const std::uint64_t padding = is_value ? TakeFixed(1) : 0;
   const std::string_view text = Take(size);
   Take(padding);

@@ -40,17 +40,20 @@ class PackedElements {
   // These return kCorruption if no element is left.
   Result<PackedElement> Next();
   Result<std::int64_t> NextInteger();
+  Status AppendNext(std::string& out);  // is faster than Next, whose result is copied
 
  private:
   bool TakeHeader();
   // The following functions set is_malformed_ if too few bytes are left.
   std::string_view Take(std::uint64_t size);
   std::uint64_t TakeFixed(std::size_t size);
+  PackedElement TakeElement();
   PackedElement TakeInteger(std::size_t size);
   PackedElement TakeFromListpack();
   PackedElement TakeListpackData();
   PackedElement TakeFromZiplist();
   PackedElement TakeFromZipmap();
+  Status CheckTaken();
   Error Malformed() const;
 
   Input& input_;

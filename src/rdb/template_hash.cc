@@ -63,9 +63,8 @@ class TemplateHashReader final : public ValueReader {
     if (form != kPacked) return input_.Damaged("the fields of a template have an unknown form");
     RETURN_IF_ERROR(packed_.Load(Packing::kListpack));
     while (!packed_.empty()) {
-      ASSIGN_OR_RETURN(const PackedElement element, packed_.Next());
       std::string field;
-      element.AppendTo(field);
+      RETURN_IF_ERROR(packed_.AppendNext(field));
       PutLengthPrefixed(own_fields_, field);
     }
     return OkStatus();
@@ -76,10 +75,7 @@ class TemplateHashReader final : public ValueReader {
     if (!GetLengthPrefixed(fields_left_, field))
       return packed_.empty() ? OkStatus() : input_.Damaged("a hash has more values than fields");
     row.Add(field);
-    if (!is_packed_) return input_.AppendString(row.Start());
-    ASSIGN_OR_RETURN(const PackedElement value, packed_.Next());
-    value.AppendTo(row.Start());
-    return OkStatus();
+    return is_packed_ ? packed_.AppendNext(row.Start()) : input_.AppendString(row.Start());
   }
 
   Input& input_;

@@ -199,10 +199,7 @@ class ElementReader final : public ValueReader {
   }
 
   Status AppendString(std::string& out) {
-    if (!is_packed_) return input_.AppendString(out);
-    ASSIGN_OR_RETURN(const PackedElement element, packed_.Next());
-    element.AppendTo(out);
-    return OkStatus();
+    return is_packed_ ? packed_.AppendNext(out) : input_.AppendString(out);
   }
 
   Status ReadElement(RowBuilder& row) {
