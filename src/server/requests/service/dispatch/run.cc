@@ -220,8 +220,9 @@ void Run::ReportTickets() {
     context_.service.jobs.NoteJobIn(DatabaseOf(ticket.queue));
     context_.service.jobs.seen_queues.Add(ticket.queue);
   }
-  if (context_.session.closing) return tickets.clear();
-  if (may_drop_jobs_) std::erase_if(tickets, std::mem_fn(&ReceiptTicket::is_of_job));
+  if (context_.is_cut_off) return tickets.clear();
+  if (may_drop_jobs_ || context_.session.closing)
+    std::erase_if(tickets, std::mem_fn(&ReceiptTicket::is_of_job));
   if (router_ != nullptr && router_->holds_replies()) return;
   if (context_.receipts == nullptr) context_.receipts = std::make_unique<ReceiptNews>();
   ReceiptNews& news = *context_.receipts;
