@@ -25,9 +25,27 @@ SHARDED_TEST(ShardedWorkersTest, AStoppingNodeLetsItsWorkerRecordTheJob) {
   EXPECT_EQ(worker.Ask("RPUSH q a b\nBLPOP q 1"), R"(2, ["q" "a"])");
   auto restart = Spawn([&] { Restart(kOutsider); });
   Pass(300);
-  EXPECT_EQ(worker.Ask("SET recorded a\nBLPOP q 1"), "OK, (closed)");
+  EXPECT_EQ(worker.Ask("SET recorded a"), "OK");
+  EXPECT_EQ(worker.Ask("BLPOP q 1"), RespClient::kClosed);
   restart.reset();
   EXPECT_EQ(Ask(0, "LRANGE q 0 -1"), R"(["b"])");
+}
+
+SHARDED_TEST(ShardedWorkersTest, ANodeWithoutAReplicaGivesWorkersTheirSignals) {
+  FormFixed();
+  const std::string queue = KeyIn(5, "queue");
+  const std::string record = KeyIn(5, "unacked");
+  EXPECT_EQ(Ask(0, "RPUSH " + queue + R"( '{"class":"A","args":[]}')"), "1");
+  Ask(kOutsider, "LPOP " + queue);
+  Crash(0);
+  Crash(1);
+  Pass(5000);
+  EXPECT_THAT(Ask(kOutsider, "LLEN " + queue), StartsWith("-LOADING TRYAGAIN"));
+  EXPECT_THAT(Ask(kOutsider, "HSET " + record + " tag job"), StartsWith("-LOADING TRYAGAIN"));
+  EXPECT_THAT(Ask(kOutsider, "SELECT 1\nLLEN q"), StartsWith("OK, -TRYAGAIN"));
+  EXPECT_THAT(Ask(kOutsider, "SELECT 1\nSADD _kombu.binding.q a"),
+              StartsWith("OK, -LOADING TRYAGAIN"));
+  for (const int i : {0, 1}) Start(i);
 }
 
 SHARDED_TEST(FullShardTest, WorkersDrainAQueueWhileAllNodesAreLowOnSpace) {

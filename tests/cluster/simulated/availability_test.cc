@@ -38,6 +38,22 @@ CLUSTER_TEST(AvailabilityTest, WithoutAQuorumClientsAreSentAwayButStatusAndStale
   EXPECT_EQ(Ask(2, "GET a"), "\"1\"") << "TRYAGAIN promises that the write was not applied";
 }
 
+CLUSTER_TEST(AvailabilityTest, ARestartedNodeWithoutALeaderGivesWorkersTheirSignals) {
+  Form(3);
+  Ask(0, R"(RPUSH q '{"class":"A","args":[]}')"
+         "\nLPOP q");
+  EXPECT_EQ(Ask(2, "LLEN q"), "0");
+  Stop(2);
+  for (const int i : {0, 1}) Crash(i);
+  Start(2);
+  EXPECT_THAT(Ask(2, "LLEN q"), StartsWith("-LOADING TRYAGAIN"));
+  EXPECT_THAT(Ask(2, "INCR n"), StartsWith("-TRYAGAIN"));
+  EXPECT_THAT(Ask(2, "SELECT 1\nLLEN q"), StartsWith("OK, -TRYAGAIN"));
+  EXPECT_THAT(Ask(2, "SELECT 2\nHSET rq:worker:a state idle"), StartsWith("OK, -LOADING TRYAGAIN"));
+  for (const int i : {0, 1}) Start(i);
+  AwaitVoters(3);
+}
+
 CLUSTER_TEST(AvailabilityTest, ARollingRestartCausesNoErrorOnTheOtherNodes) {
   Form(3);
   int count = 0;

@@ -62,6 +62,17 @@ SIM_TEST(GracefulStopTest, AHeldPopNeverCallsAFullListEmptyAndMakesNoClientRepea
   world.scheduler().Join(stop);
 }
 
+SIM_TEST(GracefulStopTest, ABlockedPopBehindAnAppliedWriteGetsAnErrorInsteadOfAClose) {
+  RespClient writer = Connect();
+  RespClient reader = Connect();
+  EXPECT_EQ(writer.Send("INCR n\nBLPOP l 0").Read(), "1");
+  EXPECT_EQ(reader.Send("LLEN l\nBLPOP l 0").Read(), "0");
+  const auto stop = BeginGracefulStop(*this);
+  EXPECT_THAT(writer.Read(), StartsWith("-TRYAGAIN"));
+  EXPECT_EQ(reader.Read(), RespClient::kClosed);
+  world.scheduler().Join(stop);
+}
+
 SIM_TEST(GracefulStopTest, ABlockingPopBehindASlowTurnTakesNothing) {
   RespClient earlier = Connect();
   RespClient worker = Connect();

@@ -9,6 +9,7 @@
 
 #include "protocol/reply_size.h"
 #include "service/errors.h"
+#include "service/jobs/libraries.h"
 #include "service/service.h"
 
 namespace beachdb::service {
@@ -35,11 +36,10 @@ bool IsPlainPop(const CommandSpec* spec) {
 
 // Returns whether the database of the pipeline's command `index` has job queues. It also notes a
 // library's key, with which a worker shows itself before its first job and on any node.
-bool GetsSignals(Service& service, const Pipeline& pipeline, std::size_t index) {
-  SeenWorkers& seen = service.jobs.seen_workers;
+bool GetsSignals(NodeJobs& jobs, const Pipeline& pipeline, std::size_t index) {
   const int database = pipeline.commands()[index].database;
-  if (!seen.HasDatabase(database) && NamesJobLibrary(pipeline, index)) seen.NoteDatabase(database);
-  return seen.HasDatabase(database) || service.jobs.options.is_on();
+  if (!jobs.HasHadJobs(database) && NamesJobLibrary(pipeline, index)) jobs.NoteJobIn(database);
+  return jobs.options.is_on() && (jobs.HasHadJobs(database) || jobs.options.selects_keys());
 }
 
 // Examines the replies of some commands in order, and then decides whether they become signals.
@@ -50,7 +50,7 @@ class RefusalScan {
         answered_(answered),
         pipeline_(answered.pipeline),
         recent_(recent),
-        unused_job_tickets_(std::ssize(answered.tickets)) {}
+        unused_job_tickets_(std::ranges::count_if(answered.tickets, &ReceiptTicket::is_of_job)) {}
 
   Refusals Treat(std::string& replies) {
     const bool may_have_refusals = HasRefusalText(replies);
@@ -93,7 +93,7 @@ class RefusalScan {
     if (!IsPlainPop(command.spec)) return IsSafeToRepeat(pipeline_, index);
     return unused_job_tickets_-- > 0 && HasKey(command, [this](std::string_view key) {
              return std::ranges::any_of(answered_.tickets, [key](const ReceiptTicket& ticket) {
-               return ticket.queue == key;
+               return ticket.is_of_job() && ticket.queue == key;
              });
            });
   }
@@ -116,9 +116,8 @@ class RefusalScan {
 
   // Returns whether a write that does not pop names a job queue, or adds a job to any key.
   bool PushesJobs(const Command& command) {
-    if (HasKey(command, [this](std::string_view key) { return service_.jobs.IsQueue(key); }))
-      return true;
-    return false;
+    return HasKey(command, [this](std::string_view key) { return service_.jobs.IsQueue(key); }) ||
+           PushesJob(service_.jobs.options.Get()->queues, *command.spec, pipeline_.ArgsOf(command));
   }
 
   // Notes the refusal of a command or transaction, and returns whether it pushes jobs.
@@ -127,7 +126,6 @@ class RefusalScan {
     for (std::size_t i = index; i < pipeline_.After(index); ++i) {
       const Command& command = pipeline_.commands()[i];
       if (command.spec == nullptr || !command.spec->writes()) continue;
-      service_.jobs.refused_write.Note(service_.clock.MonotonicNanos());
       pushes = pushes || (!command.spec->has(kPops) && PushesJobs(command));
     }
     if (pushes) service_.jobs.refused_pushes.Add();
@@ -146,7 +144,7 @@ class RefusalScan {
     // A request that the session itself has refused has no spec.
     const Command& command = pipeline_.commands()[index];
     if (command.spec != nullptr && (is_safe || pushes || command.spec->has(kPops)))
-      may_be_worker_ = may_be_worker_ || GetsSignals(service_, pipeline_, index);
+      may_be_worker_ = may_be_worker_ || GetsSignals(service_.jobs, pipeline_, index);
     // A scheduler's refused script has taken nothing, and its connection may serve workers too.
     const bool passes_job_on = pushes && !command.spec->has(kScripting);
     if (passes_job_on || !error.starts_with("TRYAGAIN no space")) refusals_.may_drop_jobs = true;
@@ -187,7 +185,8 @@ Refusals TreatRefusals(Service& service, const AnsweredCommands& answered, Recen
   std::size_t first = answered.from;
   while (first < answered.end && pipeline.commands()[first].spec == nullptr) ++first;
   const bool concerns_workers =
-      (first < answered.end && GetsSignals(service, pipeline, first)) || answered.has_had_receipts;
+      (first < answered.end && GetsSignals(service.jobs, pipeline, first)) ||
+      answered.has_had_receipts;
   if (!may_write && !(concerns_workers && HasRefusalText(replies))) return {};
   return RefusalScan(service, answered, recent).Treat(replies);
 }

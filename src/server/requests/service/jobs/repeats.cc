@@ -57,11 +57,12 @@ bool IsRepeatedRecord(const CommandSpec& spec, std::string_view name) {
   });
 }
 
-// Returns whether `holds` is true for a key of the command, or for the channel of PUBLISH.
+// Returns whether `holds` is true for a key of the command, or for its first channel.
 bool HasName(const Pipeline& pipeline, const Command& command, const auto& holds) {
   if (command.spec == nullptr) return false;
   const Arguments args = pipeline.ArgsOf(command);
-  if (command.spec->name == "publish") return holds(args[1]);
+  const std::string_view name = command.spec->name;
+  if (name == "publish" || name == "subscribe" || name == "psubscribe") return holds(args[1]);
   const KeyIndexes keys = command.spec->KeysOf(args);
   for (std::size_t key = keys.Front(); key != 0; key = keys.After(key)) {
     if (holds(ClientKey(args[key]))) return true;
