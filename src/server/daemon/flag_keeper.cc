@@ -14,6 +14,7 @@
 #include "server_base/codec.h"
 #include "server_base/time_stamp.h"
 #include "service/time_units.h"
+#include "service/write/own_writes.h"
 
 namespace beachdb::server {
 namespace {
@@ -181,6 +182,7 @@ Result<bool> FlagKeeper::StoreDirectly(const Updates& updates) {
     RETURN_IF_ERROR(batch.Put(service::KeyOfStoredOption(update.option.name), update.option.value));
     values.push_back(update.option);
   }
+  service::MarkOwnWrite(shard, batch);
   if (shard.archive != nullptr)
     RETURN_IF_ERROR(batch.Delete(TimeStampKey(service_.clock.WallMicros() / 1000)));
   batch.CountAsDeletion();  // A full disk accepts it then.

@@ -17,6 +17,7 @@
 #include "service/notify/tracking.h"
 #include "service/sharded/ownership.h"
 #include "service/write/low_space.h"
+#include "service/write/own_writes.h"
 
 namespace beachdb::service {
 namespace {
@@ -247,6 +248,8 @@ Status Proposal::Admit(const CommandSpec* spec, WriteSet::Mark mark) {
     large_removal_bytes_left -= removal_bytes;
   }
   puts = puts || adds;
+  changes_data =
+      changes_data || ChangesData(spec, std::span(writes.changes()).subspan(mark.changes));
   rewrites = rewrites || ((has_put || has_counters) && !adds);
   return OkStatus();
 }

@@ -73,8 +73,9 @@ class Proposal {
   std::vector<PipelineRef> parked;  // the pipelines that have begun to wait in this turn
   WriteBatch batch;
   bool sync = false;
-  bool puts = false;      // True if the writes add data.
-  bool rewrites = false;  // True if they include the puts of a removal.
+  bool puts = false;          // True if the writes add data.
+  bool rewrites = false;      // True if they include the puts of a removal.
+  bool changes_data = false;  // True if they may change keys or functions (see own_writes.h).
   std::uint64_t large_removal_bytes_left = UINT64_MAX;
   MayWrite may_write = MayWrite::kAll;
   Status failure;         // why `may_write` is restricted, or why the latest attempt failed

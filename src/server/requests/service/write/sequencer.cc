@@ -9,6 +9,7 @@
 #include "server_base/time_stamp.h"
 #include "service/errors.h"
 #include "service/eviction/bounded_cache.h"
+#include "service/write/own_writes.h"
 
 namespace beachdb::service {
 namespace {
@@ -70,6 +71,7 @@ void Sequencer::RecordClocks() {
   clocks_.AddTo(proposal.batch);
   proposal.batch.CountAsDeletion();
   proposal.sync = true;
+  MarkOwnWrite(shard_, proposal.batch);
   AddTimeStamp(proposal.batch);
   // Write reports a failure, and the next step tries again.
   if (Write(proposal).ok()) clocks_.NoteWritten();
@@ -100,6 +102,7 @@ void Sequencer::Evaluate(Proposal& proposal, FairQueue& waiting) {
 void Sequencer::BuildBatch(Proposal& proposal) const {
   proposal.BuildBatch();
   if (!proposal.puts) proposal.batch.CountAsDeletion();
+  if (!proposal.changes_data) MarkOwnWrite(shard_, proposal.batch);
   AddTimeStamp(proposal.batch);
 }
 

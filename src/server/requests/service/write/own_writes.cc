@@ -1,0 +1,59 @@
+#include "service/write/own_writes.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "service/command_spec.h"
+#include "service/keyspace.h"
+#include "service/shard.h"
+#include "service/write/write_set.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::string_view kOwnWriteKey =
+    "\xff\xff"
+    "cown";
+
+// The letters are those of keyspace.h. All others count as data.
+bool IsOutsideSnapshots(std::string_view key) {
+  constexpr std::string_view kLetters = "abciknoswxy";
+  return key.size() > kReservedPrefix.size() && key.starts_with(kReservedPrefix) &&
+         kLetters.find(key[kReservedPrefix.size()]) != std::string_view::npos;
+}
+
+}  // namespace
+
+bool ChangesData(const CommandSpec* spec, std::span<const Change> changes) {
+  if (spec != nullptr && (spec->has(kServerOnly) || spec->name == "beach.sweep")) return false;
+  return std::ranges::any_of(changes, [](const Change& change) {
+    return change.what != Change::What::kPublish && change.what != Change::What::kSync &&
+           !change.is_cleanup && !IsOutsideSnapshots(change.key);
+  });
+}
+
+void MarkOwnWrite(const Shard& shard, WriteBatch& batch) {
+  if (shard.marks_own_writes == 0 || batch.empty()) return;
+  const std::shared_ptr<Db> db = shard.db.Current();
+  std::string value;
+  PutFixed64(value, db->GetSnapshot().seqno() + batch.count() + (shard.archive != nullptr ? 2 : 1));
+  PutFixed64(value, LastChangeOfData(*db));
+  const Status added = batch.Put(kOwnWriteKey, value);
+  CHECK(added.ok());
+}
+
+std::uint64_t LastChangeOfData(const Db& db) {
+  const Snapshot state = db.GetSnapshot();
+  // A record that cannot be read proves nothing.
+  const auto record = db.Get(kOwnWriteKey, {.snapshot = &state});
+  if (!record.ok() || !*record || (*record)->size() != 16 ||
+      LoadFixed64((*record)->data()) != state.seqno())
+    return state.seqno();
+  return LoadFixed64((*record)->data() + 8);
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,32 @@
+// Lets a standalone server tell, even after a crash, whether its keys and functions have changed
+// since a snapshot. A batch that changes neither, such as one of the sweeper, gets this record:
+//
+//   \xff\xff cown   the seqno at the end of the batch, and that of the last change of data
+//
+// Both numbers have 8 little-endian bytes. Any other write, even by a tool or an older release,
+// raises the database's seqno above the first one, and therefore counts as a change.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "beachdb/db.h"
+
+namespace beachdb::service {
+
+struct Change;
+struct CommandSpec;
+struct Shard;
+
+// Returns whether the changes of a command may alter what a snapshot holds. Returning or confirming
+// the jobs of a receipt on the server's own initiative does not count. `spec` may be null.
+bool ChangesData(const CommandSpec* spec, std::span<const Change> changes);
+
+// Adds the record to a batch that is not empty, if Shard::marks_own_writes is set. Only the time
+// stamp of an archive may follow. REQUIRES: no other write reaches the database before this batch.
+void MarkOwnWrite(const Shard& shard, WriteBatch& batch);
+
+// Returns a seqno after which no key or function has changed.
+std::uint64_t LastChangeOfData(const Db& db);
+
+}  // namespace beachdb::service
