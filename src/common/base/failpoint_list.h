@@ -375,6 +375,18 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"archive_restore_rename_sync", FailpointKind::kSync,
      "server/backups/archive/restore/restore_target.cc",
      "CURRENT is durable before the restore reports success"},
+    {"redis_snapshot_sync", FailpointKind::kSync, "server/backups/predecessor/redis_directory.cc",
+     "a snapshot is durable before it has a name that Redis reads"},
+    {"redis_snapshot_rename", FailpointKind::kStep, "server/backups/predecessor/redis_directory.cc",
+     "a snapshot replaces dbfilename"},
+    {"redis_directory_sync", FailpointKind::kSync, "server/backups/predecessor/redis_directory.cc",
+     "a snapshot's name is durable before the save succeeds"},
+    {"append_only_base_sync", FailpointKind::kSync, "server/backups/predecessor/append_only_folder.cc",
+     "the name of a base is durable before the manifest lists it"},
+    {"append_only_folder_sync", FailpointKind::kSync, "server/backups/predecessor/append_only_folder.cc",
+     "the folder of a blocked manifest is durable before the first write"},
+    {"earlier_database_sync", FailpointKind::kSync, "server/backups/predecessor/earlier_database.cc",
+     "the new names of a replaced database are durable before the old names are removed"},
 };
 // clang-format on
 

@@ -143,6 +143,7 @@ Status Server::Start(const Access& access) {
         network.Listen({.path = settings.unix_socket, .mode = settings.access.socket_mode}));
   }
   RETURN_IF_ERROR(OpenDatabase());
+  RETURN_IF_ERROR(redis_directory_.Open());
   if (node_ == nullptr) {
     RemoveLeftoverCheckpoints(shard_);
     flag_keeper_->ApplyBeforeServing();
@@ -201,6 +202,23 @@ Status Server::ReloadFlags(const service::Settings& settings) {
 
 bool Server::is_in_lobby() const { return node_ != nullptr && node_->is_in_lobby(); }
 
+Status Server::OpenStandaloneDatabase(const Options& engine) {
+  predecessor::TakeoverChecks checks{.should_stop = context_.should_stop};
+  checks.check_directory = [&]() -> Status {
+    RETURN_IF_ERROR(cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory));
+    return archive_ != nullptr ? archive_->CheckStandaloneStart(engine) : OkStatus();
+  };
+  if (archive_ != nullptr)
+    checks.check_archive_is_unused = [this] { return archive_->CheckIsUnused(); };
+  Status opened = predecessor::TakeOverFromRedis(service_, checks);
+  if (opened.ok()) opened = ConvertCopiedClock(shard_.directory, engine);
+  if (opened.ok()) opened = shard_.db.Open();
+  if (opened.ok() || opened.error().code() != Code::kCorruption) return opened;
+  // The copy of a running server's volume lacks files of the database, but has a whole snapshot.
+  return Error(Code::kCorruption,
+               opened.error().message() + predecessor::OfferOfSnapshot(service_));
+}
+
 Status Server::OpenDatabase() {
   service::Settings& settings = service_.settings;
   const Options engine = service::EngineOptions(settings, context_.environment, context_.sink);
@@ -208,11 +226,7 @@ Status Server::OpenDatabase() {
     ASSIGN_OR_RETURN(const auto identity,
                      cluster::ReadNodeIdentity(shard_.db.fs(), shard_.directory));
     if (!identity) {
-      RETURN_IF_ERROR(cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory));
-      if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart(engine));
-      RETURN_IF_ERROR(predecessor::TakeOverFromRedis(service_, context_.should_stop));
-      RETURN_IF_ERROR(ConvertCopiedClock(shard_.directory, engine));
-      RETURN_IF_ERROR(shard_.db.Open());
+      RETURN_IF_ERROR(OpenStandaloneDatabase(engine));
       RETURN_IF_ERROR(RefuseCopyOfShard(shard_));
       RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
       RETURN_IF_ERROR(service::LoadFollowState(shard_));
@@ -228,7 +242,7 @@ Status Server::OpenDatabase() {
         "standalone with: beach cluster leave " +
         settings.dir);
   }
-  RETURN_IF_ERROR(predecessor::TakeOverFromRedis(service_, context_.should_stop));
+  RETURN_IF_ERROR(predecessor::TakeOverFromRedis(service_, {.should_stop = context_.should_stop}));
   if (settings.cluster != service::kClusterJoin &&
       cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory).ok())
     RETURN_IF_ERROR(ConvertCopiedClock(shard_.directory, engine));
@@ -454,6 +468,8 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   // Sync the WAL explicitly. Close normally makes all writes durable by flushing the memtables, but
   // it cannot flush when the disk is full.
   const Status synced = db->SyncWal();
+  if (const Status released = redis_directory_.Close(); !released.ok())
+    service_.logger.Warning("Redis may still refuse its files: " + released.error().message());
   const Status closed = db->Close();
   AnswerShutdown(saved);
   reactors_.clear();

@@ -143,6 +143,7 @@ class Server final : private service::Host {
   service::ProcessUsage Usage() override { return context_.usage(); }
 
   Status OpenDatabase() EXCLUDES(mu_);
+  Status OpenStandaloneDatabase(const Options& engine);
   Status ServeDuringLoad();
   Status CreateReactorsAndPools();
   Status StartReactors();

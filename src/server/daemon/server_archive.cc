@@ -180,6 +180,12 @@ Status ServerArchive::CheckStartWithKeys() const {
   return OkStatus();
 }
 
+Status ServerArchive::CheckIsUnused() const {
+  return AskStore([](objects::ObjectStore& store, const std::string& /*database*/) {
+    return archive::MayStartEmpty(store);
+  });
+}
+
 Status ServerArchive::CheckStandaloneStart(const Options& engine) const {
   FileSystem& fs = shard_.db.fs();
   const std::string& directory = shard_.directory;

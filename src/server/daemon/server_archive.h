@@ -59,6 +59,8 @@ class ServerArchive final : public ArchiveView {
   // archive is that of another database. Data never depends on the store, so its errors are only
   // logged.
   Status CheckStartWithKeys() const;
+  // Returns kConflict if the archive holds any data, and otherwise the errors of the store.
+  Status CheckIsUnused() const;
   // Calls CheckEmptyStart, unless the database has keys or has run with an archive.
   Status CheckStandaloneStart(const Options& engine) const;
 

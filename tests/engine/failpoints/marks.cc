@@ -56,8 +56,10 @@ constexpr struct {
     {"server/backups/archive/restore/expiry_clock.cc", "fs.SyncDirectory("},
     {"server/cluster/sharding/sleep_supervisor.cc", "file->Sync("},  // the probe holds no data
     {"server/cluster/sharding/sleep_supervisor.cc", "fs.RemoveFile("},
-    {"server/backups/predecessor/takeover.cc",
-     "fs_.SyncDirectory("},  // repeats the sync of a restore
+    {"server/backups/predecessor/load_steps.cc", "fs_.SyncDirectory("},  // repeats an earlier sync
+    // These two calls stand in for a hard link, and a sync of the directory follows.
+    {"server/backups/predecessor/earlier_database.cc", "fs.Rename("},
+    {"server/backups/predecessor/append_only_folder.cc", "target->Sync("},
 };
 
 std::string Trimmed(const std::string& text) {

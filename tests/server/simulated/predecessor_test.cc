@@ -1,10 +1,12 @@
 // Tests a start beside the files of Redis. tests/server/migration has the tests with a real Redis.
 #include <iterator>
 #include <map>
+#include <optional>
 #include <sstream>
 
 #include <fmt/format.h>
 
+#include "base/crc32c.h"
 #include "base/failpoint.h"
 #include "server_base/data_directory.h"
 #include "sim/power_cut.h"
@@ -18,6 +20,7 @@ using Files = std::map<std::string, std::string>;
 constexpr const char* kAof = "appendonly.aof";
 constexpr const char* kManifest = "appendonlydir/appendonly.aof.manifest";
 constexpr const char* kMarker = "/redis/beachd-loaded.txt";
+constexpr const char* kRequest = "/redis/beachd-load-dump.rdb.now";
 
 // Encodes commands that are separated by '|'.
 std::string Aof(const std::string& commands) {
@@ -35,6 +38,9 @@ std::string Rdb(char database = 0) {
   return std::string("REDIS0009\xfe") + database + std::string("\0\1a\0011\xff", 6) +
          std::string(8, '\0');
 }
+
+// Returns a snapshot in which the key "a" is this digit.
+std::string RdbWith(char digit) { return Rdb().replace(15, 1, 1, digit); }
 
 service::Settings VolumeSettings() {
   service::Settings settings{.dir = "/redis/db",
@@ -73,9 +79,45 @@ struct Volume {
       const auto server = std::make_unique<server::Server>(settings, context);
       const Status started = server->Start({});
       started_at = disk.Mark();
-      result = started.ok() ? RespClient(network, settings.port).Ask(lines) : started.ToString();
+      result = started.ToString();
+      if (!started.ok()) return;
+      result = Converse(network, lines);
+      if (stops_gracefully) {
+        EXPECT_TRUE(server->Stop().ok());
+      }
     });
     return result;
+  }
+
+  // Waits for the replies before each '|', and notes the disk's state at that moment.
+  std::string Converse(SimNetwork& network, const std::string& lines) {
+    RespClient client(network, settings.port);
+    std::vector<std::string> replies;
+    std::istringstream parts(lines);
+    for (std::string part; std::getline(parts, part, '|');) {
+      replies.push_back(client.Ask(part));
+      answered_at.push_back(disk.Mark());
+    }
+    return fmt::format("{}", fmt::join(replies, ", "));
+  }
+
+  Volume& AsRedis(bool appendonly) {
+    settings.starts_like_redis = true;
+    if (appendonly) settings.appendonly = service::kAppendOnlyYes;
+    return *this;
+  }
+
+  // Replaces a file durably, as Redis or a restore does.
+  void Put(const std::string& path, const std::string& bytes) {
+    const std::size_t slash = path.rfind('/');
+    EXPECT_TRUE(
+        ReplaceFileDurably(disk, path.substr(0, slash), path.substr(slash + 1), bytes).ok());
+  }
+  void Remove(const std::string& path) { EXPECT_TRUE(RemoveTree(disk, path).ok()); }
+
+  bool IsBlocked() {
+    const std::string path = std::string("/redis/") + kManifest;
+    return disk.Has(path) && disk.Contents(path).starts_with("BeachDB ");
   }
 
   SimDisk disk;
@@ -83,7 +125,9 @@ struct Volume {
   service::Settings settings = VolumeSettings();
   std::function<bool(Clock&)> during_load = [](Clock& /*clock*/) { return false; };
   std::string logged;
+  bool stops_gracefully = false;
   std::uint64_t started_at = 0;
+  std::vector<std::uint64_t> answered_at;
 };
 
 TEST(PredecessorTest, TheCommandsHaveTheEffectThatTheyHadInRedis) {
@@ -225,9 +269,9 @@ TEST(PredecessorTest, EachStartNamesTheFilesThatTheLoadLeftOut) {
     const char* appendonly;
     std::string skipped;
     const char* remedy;
-  } kCases[] = {{both, "no", "/redis/appendonly.aof", "start again with --appendonly yes"},
-                {folder, "no", "/redis/appendonlydir", "start again with --appendonly yes"},
-                {both, "yes", "/redis/dump.rdb", "start again with --appendonly no"},
+  } kCases[] = {{both, "no", "/redis/appendonly.aof", "start with --appendonly yes"},
+                {folder, "no", "/redis/appendonlydir", "start with --appendonly yes"},
+                {both, "yes", "/redis/dump.rdb", "start with --appendonly no"},
                 {all, "yes", "/redis/appendonly.aof", "after moving /redis/appendonlydir away"}};
   for (const auto& c : kCases) {
     Volume volume(c.files);
@@ -236,43 +280,160 @@ TEST(PredecessorTest, EachStartNamesTheFilesThatTheLoadLeftOut) {
     EXPECT_THAT(volume.logged, HasSubstr("leaves out " + c.skipped));
     EXPECT_THAT(volume.logged, HasSubstr(c.remedy));
     EXPECT_EQ(volume.Serve("DBSIZE"), "1");
-    EXPECT_THAT(volume.logged, HasSubstr("left out " + c.skipped));
-    EXPECT_THAT(volume.logged, testing::Not(HasSubstr("was loaded earlier")));
+    if (c.files != all) {
+      EXPECT_THAT(volume.logged, HasSubstr("leaves out " + c.skipped));
+    }
   }
 }
 
-TEST(PredecessorTest, TheFilesNeverReplaceNewerData) {
+TEST(PredecessorTest, UnderRedissNameOnlyTheFilesThatRedisWouldReadAreLoaded) {
+  const Files both = {{"dump.rdb", Rdb()}, {kAof, Aof("SET a 2")}};
+  EXPECT_EQ(Volume(both).AsRedis(false).Serve(), R"("1")");
+  EXPECT_EQ(Volume(both).AsRedis(true).Serve(), R"("2")");
+
+  Volume abandoned(Files{{kAof, Rdb()}});
+  EXPECT_EQ(abandoned.AsRedis(false).Serve("DBSIZE|SET a 5|SAVE"), "0, OK, OK");
+  EXPECT_THAT(abandoned.logged, HasSubstr("leaves out /redis/appendonly.aof"));
+  EXPECT_THAT(abandoned.AsRedis(true).Serve(), HasSubstr("neither loaded nor written"));
+
+  Volume restored(Files{{"dump.rdb", Rdb()}});
+  EXPECT_THAT(restored.AsRedis(true).Serve(), HasSubstr(std::string("`touch ") + kRequest));
+  restored.Put(kRequest, "");
+  EXPECT_EQ(restored.Serve(), R"("1")");
+  EXPECT_EQ(restored.Serve(), R"("1")");
+}
+
+TEST(PredecessorTest, NewFilesReplaceOnlyADatabaseThatHasNothingBeyondItsSnapshot) {
+  const std::pair<const char*, bool> kCases[] = {
+      {"GET a", true},
+      {"INCR a|SAVE", true},
+      {"INCR a|SAVE|CONFIG SET maxmemory 1gb|SCRIPT LOAD return|DEL absent|PUBLISH c m", true},
+      {"FT.CREATE i SCHEMA f TAG|CONFIG SET notify-keyspace-events Ex", true},
+      {"INCR a", false},
+      {"SAVE|INCR a|CONFIG SET maxmemory 1gb", false},
+      {"SET b 1|SAVE|DEL b", false},
+      {"SAVE|PEXPIRE a 9000000", false},
+      {"SAVE|SELECT 3|SET b 1", false},
+      {"SELECT 3|SET b 1|SAVE|FLUSHDB", false},
+      {R"x(SAVE|FUNCTION LOAD "#!lua name=l\nredis.register_function('f', function() end)")x",
+       false},
+  };
+  for (const auto& [lines, is_replaced] : kCases) {
+    SCOPED_TRACE(lines);
+    Volume volume(Files{{"dump.rdb", Rdb()}});
+    EXPECT_THAT(volume.AsRedis(false).Serve(lines), testing::Not(HasSubstr("ERR")));
+    volume.settings.job_queues_hold = 7 * service::kSecond;  // The next start stores this flag.
+    volume.settings.given.insert("job-queues-hold");
+    const std::string before = volume.Serve();
+    volume.Put("/redis/dump.rdb", RdbWith('7'));
+    if (!is_replaced) {
+      EXPECT_THAT(volume.Serve(), HasSubstr("`mv /redis/dump.rdb /redis/dump.rdb.unused`"));
+      volume.Put(kRequest, "");
+    }
+    EXPECT_EQ(volume.Serve("GET a|INCR a"), R"("7", 8)");
+    EXPECT_EQ(volume.Serve(), R"("8")");
+    volume.settings.dir = "/redis/db/before-load";
+    EXPECT_EQ(volume.Serve(), before);
+  }
+}
+
+TEST(PredecessorTest, ALoadKeepsStoredOptionsAndIndexes) {
+  Volume volume(Files{});
+  EXPECT_EQ(volume.AsRedis(false).Serve("FT.CREATE i SCHEMA f TAG|FT.ALIASADD j i|HSET h f x|"
+                                        "CONFIG SET maxmemory 1gb|SAVE"),
+            "OK, OK, 1, OK, OK");
+  const std::string earlier = volume.disk.Contents("/redis/dump.rdb");
+  EXPECT_EQ(volume.Serve("FT.DROPINDEX i|FT.CREATE i SCHEMA g TAG|DEL h|SET a 5|SAVE"),
+            "OK, OK, 1, OK, OK");
+  // An earlier snapshot of the server itself is a restore too.
+  for (const std::string& snapshot : {earlier, Rdb()}) {
+    volume.Put("/redis/dump.rdb", snapshot);
+    EXPECT_EQ(volume.Serve("EXISTS h|CONFIG GET maxmemory"),
+              fmt::format(R"({}, ["maxmemory" "1073741824"])", snapshot == earlier ? 1 : 0));
+    EXPECT_THAT(volume.Serve("FT.INFO i"), testing::ContainsRegex("identifier.? .?g"));
+  }
+}
+
+TEST(PredecessorTest, AFailedLoadLeavesTheDatabase) {
+  Volume volume(Files{{"dump.rdb", Rdb()}});
+  EXPECT_EQ(volume.AsRedis(false).Serve("INCR a|SAVE"), "2, OK");
+  volume.Put("/redis/dump.rdb", Rdb(16));
+  EXPECT_THAT(volume.Serve(), testing::ContainsRegex("above 15.*to keep the database instead"));
+  volume.Remove("/redis/dump.rdb");
+  EXPECT_EQ(volume.Serve(), R"("2")");
+}
+
+TEST(PredecessorTest, AMissingOrIncompleteDatabaseIsOfferedItsSnapshot) {
+  const std::function<void(Volume&)> kDamages[] = {
+      [](Volume& volume) { volume.Remove("/redis/db"); },
+      [](Volume& volume) { volume.Remove("/redis/db/CURRENT"); },
+      [](Volume& volume) { volume.disk.SetContents("/redis/db/CURRENT", "torn"); },
+      [](Volume& volume) { volume.Put("/redis/db/REDIS-POSITION", "999\n\n\n"); }};
+  for (const bool appendonly : {false, true}) {
+    for (const auto& damage : kDamages) {
+      Volume volume(Files{});
+      EXPECT_EQ(volume.AsRedis(appendonly).Serve("INCR a|SAVE|INCR a"), "1, OK, 2");
+      damage(volume);
+      EXPECT_THAT(volume.Serve(), HasSubstr(std::string("`touch ") + kRequest));
+      volume.Put(kRequest, "");
+      EXPECT_EQ(volume.Serve("INCR a"), "2");
+      EXPECT_EQ(volume.Serve("INCR a"), "3") << "the request holds for one start";
+    }
+  }
+}
+
+TEST(PredecessorTest, AVolumeOfRelease050StartsWithItsDatabase) {
+  for (const bool appendonly : {false, true}) {
+    Volume volume(Files{});
+    EXPECT_EQ(volume.Serve("SET a 5"), "OK");
+    std::string marker = "# beachd has loaded Redis's data into /redis/db, and does not update\n";
+    for (const auto& [name, bytes] : Files{{"dump.rdb", Rdb()}, {kAof, Aof("SET a 2")}}) {
+      volume.Put("/redis/" + name, bytes);
+      marker += fmt::format("{:08x} {} {}\n", crc32c::Extend(0, bytes + bytes), bytes.size(), name);
+    }
+    volume.Put(kMarker, marker);
+    volume.AsRedis(appendonly);
+    for (int start = 0; start < 2; ++start) EXPECT_EQ(volume.Serve(), R"("5")");
+    EXPECT_EQ(volume.IsBlocked(), appendonly);
+    volume.Put(appendonly ? "/redis/appendonly.aof" : "/redis/dump.rdb", RdbWith('7'));
+    EXPECT_THAT(volume.Serve(), HasSubstr("neither loaded nor written"));
+  }
+}
+
+TEST(PredecessorTest, TheAppendOnlyFilesAreBlockedWhileTheyMayLackWrites) {
   Volume volume(Files{{kAof, Aof("SET a 1")}});
-  EXPECT_EQ(volume.Serve("INCR a"), "2");
+  EXPECT_EQ(volume.AsRedis(true).Serve("INCR a|SAVE"), "2, OK");
+  EXPECT_TRUE(volume.IsBlocked());
+  volume.stops_gracefully = true;
   EXPECT_EQ(volume.Serve("INCR a"), "3");
-  EXPECT_THAT(volume.logged, HasSubstr("was loaded earlier"));
-  volume.disk.SetContents("/redis/appendonly.aof", Aof("SET a 7"));
-  EXPECT_EQ(volume.Serve("INCR a"), "4");
-  EXPECT_THAT(volume.logged, HasSubstr("have changed since"));
+  EXPECT_FALSE(volume.IsBlocked());
+  EXPECT_FALSE(volume.disk.Has("/redis/appendonly.aof"));
 
-  volume.settings.dir = "/other";
-  EXPECT_THAT(volume.Serve(), HasSubstr("/other holds no database"));
-  ASSERT_TRUE(volume.disk.RemoveFile(kMarker).ok());
-  volume.settings.dir = "/redis/db";
-  EXPECT_EQ(volume.Serve("INCR a"), "5");
-  EXPECT_THAT(volume.logged, HasSubstr("an existing database does not load"));
-  ASSERT_TRUE(volume.disk.Rename("/redis/db/CURRENT", "/redis/db/RESTORING.tmp").ok());
-  EXPECT_THAT(volume.Serve(), HasSubstr("which may be newer"));
-  ASSERT_TRUE(RemoveTree(volume.disk, "/redis/db").ok());
-  EXPECT_EQ(volume.Serve("INCR a"), "8");
+  // A start of Redis adds an empty file, and its stop rewrites the snapshot.
+  const std::string manifest = std::string("/redis/") + kManifest;
+  volume.Put("/redis/appendonlydir/appendonly.aof.1.incr.aof", "");
+  volume.Put(manifest,
+             volume.disk.Contents(manifest) + "file appendonly.aof.1.incr.aof seq 1 type i\n");
+  volume.Put("/redis/dump.rdb", RdbWith('3'));
+  EXPECT_EQ(volume.Serve("BF.ADD filter x"), "1");
+  EXPECT_FALSE(volume.disk.Has("/redis/db/before-load"));
+  EXPECT_TRUE(volume.IsBlocked()) << "the filter cannot go back";
+
+  // Redis checks the manifest even without appendonly.
+  volume.settings.appendonly = service::kAppendOnlyNo;
+  volume.Remove("/redis/dump.rdb");
+  EXPECT_EQ(volume.Serve(), R"("3")");
+  EXPECT_FALSE(volume.IsBlocked());
 }
 
-TEST(PredecessorTest, TheAdviceForChangedFilesLeavesNoOutdatedDatabaseInUse) {
-  for (const auto& [directory, advice] : {std::pair{"/redis/db", "move /redis/db away"},
-                                          {"/redis", "--redis-dir /redis and a new folder"},
-                                          {"/redis2", "--redis-dir /redis and a new folder"}}) {
-    Volume volume(Files{{kAof, Aof("SET a 1")}});
-    volume.settings.dir = directory;
-    EXPECT_EQ(volume.Serve(), R"("1")");
-    volume.disk.SetContents("/redis/appendonly.aof", Aof("SET a 7"));
-    EXPECT_EQ(volume.Serve(), R"("1")");
-    EXPECT_THAT(volume.logged, HasSubstr(advice));
-  }
+TEST(PredecessorTest, AServerThatIsNotStartedAsRedisLeavesItsFilesAlone) {
+  const Files files = {{kManifest, "file x seq 1 type i\n"}, {"appendonlydir/x", Aof("SET a 1")}};
+  Volume volume(files);
+  volume.settings.appendonly = service::kAppendOnlyYes;
+  volume.stops_gracefully = true;
+  EXPECT_EQ(volume.Serve("INCR a"), "2");
+  for (const auto& [name, bytes] : files) EXPECT_EQ(volume.disk.Contents("/redis/" + name), bytes);
+  EXPECT_FALSE(volume.disk.Has("/redis/dump.rdb"));
 }
 
 TEST(PredecessorTest, ALoadIntoAnotherDirectoryDoesNotCountForThisOne) {
@@ -290,7 +451,7 @@ TEST(PredecessorTest, ALoadIntoAnotherDirectoryDoesNotCountForThisOne) {
     EXPECT_TRUE(slower.disk.Has(kMarker) || slower.disk.WriteFileSynced(kMarker, "first").ok());
     return false;
   };
-  EXPECT_THAT(slower.Serve(), HasSubstr("has already loaded them"));
+  EXPECT_THAT(slower.Serve(), HasSubstr("another server has loaded them"));
   EXPECT_EQ(slower.disk.Contents(kMarker), "first");
 }
 
@@ -343,6 +504,24 @@ TEST(PredecessorTest, AFullDiskAtAnyChangeLosesNothing) {
   }
 }
 
+// Calls `check` with the disks that a power cut after each event since `first` can leave.
+// Returns the first text that it reports.
+std::string CheckEachCrash(
+    Volume& volume, std::uint64_t first, std::uint64_t seed,
+    const std::function<std::string(const DiskImage&, std::uint64_t)>& check) {
+  const std::uint64_t last = volume.disk.Mark();
+  const DiskJournal journal = volume.disk.TakeJournal();
+  DiskHistory history(journal);
+  for (std::uint64_t event = first; event <= last; ++event) {
+    history.AdvanceTo(event);
+    for (const CutPolicy policy : {CutPolicy{}, CutPolicy{DataFate::kSectors, NameFate::kSubset}}) {
+      const std::string fault = check(history.Cut(policy, seed + event), event);
+      if (!fault.empty()) return fmt::format("event {}, {}: {}", event, policy.ToString(), fault);
+    }
+  }
+  return "";
+}
+
 // Cuts the power after each event of a first start, in which the failpoint `skipped` omits its
 // sync. Returns the first wrong outcome, or an empty string.
 std::string FaultAfterPowerCuts(std::uint64_t seed, const std::string& skipped = "") {
@@ -354,20 +533,14 @@ std::string FaultAfterPowerCuts(std::uint64_t seed, const std::string& skipped =
   EXPECT_EQ(volume.Serve(), R"("2")");
   DisarmFailpoints();
   const std::string marker = volume.disk.Contents(kMarker);
-  const DiskJournal journal = volume.disk.TakeJournal();
-  DiskHistory history(journal);
-  for (std::uint64_t event = first; event <= volume.started_at; ++event) {
-    history.AdvanceTo(event);
-    for (const CutPolicy policy : {CutPolicy{}, CutPolicy{DataFate::kSectors, NameFate::kSubset}}) {
-      Volume after(history.Cut(policy, seed + event));
-      if (event == volume.started_at && !after.disk.Has(kMarker))
-        return "it served without a marker";
-      const std::string reply = after.Serve();
-      if (reply != R"("2")" || !after.disk.Has(kMarker) || after.disk.Contents(kMarker) != marker)
-        return fmt::format("event {}, {}: {}", event, policy.ToString(), reply);
-    }
-  }
-  return "";
+  return CheckEachCrash(volume, first, seed, [&](const DiskImage& image, std::uint64_t event) {
+    Volume after(image);
+    if (event >= volume.started_at && !after.disk.Has(kMarker))
+      return std::string("it served without a marker");
+    const std::string reply = after.Serve();
+    const bool has_marker = after.disk.Has(kMarker) && after.disk.Contents(kMarker) == marker;
+    return reply == R"("2")" && has_marker ? "" : reply;
+  });
 }
 
 TEST(PredecessorTest, AfterAnyPowerCutTheServerHasAllDataAndItsMarker) {
@@ -383,6 +556,108 @@ TEST(PredecessorTest, ThePowerCutsFindAMissingSync) {
     for (std::uint64_t seed = 1; seed <= 20 && !is_found; ++seed)
       is_found = !FaultAfterPowerCuts(1000 * seed, skipped).empty();
     EXPECT_TRUE(is_found) << skipped;
+  }
+}
+
+// Returns the value of "a" in the files that Redis would read, or nullopt if it would refuse them.
+std::optional<std::string> ValueInRedis(const DiskImage& image, bool appendonly) {
+  Volume volume(image);
+  if (volume.IsBlocked()) return std::nullopt;
+  volume.Remove("/redis/db");
+  volume.Remove(kMarker);
+  return volume.AsRedis(appendonly).Serve("INCRBY a 0");
+}
+
+// Crashes a server that starts, writes, saves twice and stops.
+std::string FaultAroundSaves(bool appendonly, std::uint64_t seed, const std::string& skipped = "") {
+  Volume volume(Files{{appendonly ? kAof : "dump.rdb", Rdb()}});
+  volume.Remove("/redis/appendonlydir");
+  EXPECT_EQ(volume.Serve(), R"("1")");
+  volume.answered_at.clear();
+  volume.AsRedis(appendonly).stops_gracefully = true;
+  const std::uint64_t first = volume.disk.Mark();
+  EXPECT_TRUE(skipped.empty() || ArmFailpoints(skipped + "=skip").ok());
+  EXPECT_EQ(volume.Serve("INCR a|SAVE|INCR a|SAVE"), "2, OK, 3, OK");
+  DisarmFailpoints();
+  EXPECT_FALSE(volume.IsBlocked());
+  const std::vector<std::uint64_t>& at = volume.answered_at;
+  return CheckEachCrash(volume, first, seed, [&](const DiskImage& image, std::uint64_t event) {
+    const char written = static_cast<char>('1' + (event >= at[0]) + (event >= at[2]));
+    const char saved = static_cast<char>('1' + (event >= at[1]) + (event >= at[3]));
+    const auto reaches = [](const std::string& value, char least) {
+      return value.size() == 1 && value[0] >= least;
+    };
+    const std::string served = Volume(image).AsRedis(appendonly).Serve("INCRBY a 0");
+    if (!reaches(served, written)) return "the server has " + served;
+    if (const auto value = ValueInRedis(image, appendonly))
+      return reaches(*value, appendonly ? written : saved) ? "" : "Redis has " + *value;
+    Volume copy(image);
+    copy.Put(kRequest, "");
+    const std::string restored = copy.AsRedis(appendonly).Serve("INCRBY a 0");
+    return reaches(restored, saved) ? "" : "the base has " + restored;
+  });
+}
+
+// Crashes a start that replaces the database. The new file is then either kept or taken away.
+std::string FaultAroundReplacement(std::uint64_t seed, const std::string& skipped = "") {
+  Volume volume(Files{});
+  EXPECT_EQ(volume.AsRedis(false).Serve("SET a 5|CONFIG SET maxmemory 1gb|SAVE"), "OK, OK, OK");
+  volume.Put("/redis/dump.rdb", RdbWith('7'));
+  const std::uint64_t first = volume.disk.Mark();
+  EXPECT_TRUE(skipped.empty() || ArmFailpoints(skipped + "=skip").ok());
+  EXPECT_EQ(volume.Serve(), R"("7")");
+  DisarmFailpoints();
+  return CheckEachCrash(volume, first, seed, [&](const DiskImage& image, std::uint64_t event) {
+    Volume after(image);
+    if ((event + seed) % 2 == 0) {
+      after.Remove("/redis/dump.rdb");
+      const std::string reply = after.AsRedis(false).Serve();
+      if (reply != R"("7")") return reply == R"("5")" ? "" : "without the file: " + reply;
+    }
+    const std::string reply = after.AsRedis(false).Serve("GET a|CONFIG GET maxmemory");
+    if (reply != R"("7", ["maxmemory" "1073741824"])") return reply;
+    after.settings.dir = "/redis/db/before-load";
+    const std::string earlier = after.Serve();
+    return earlier == R"("5")" ? "" : "the earlier database: " + earlier;
+  });
+}
+
+TEST(PredecessorTest, AfterAnyPowerCutBothServersHaveTheNewestDataOrRefuse) {
+  for (CampaignSeeds seeds(1); const auto seed = seeds.Next();) {
+    for (const bool appendonly : {false, true})
+      EXPECT_EQ(FaultAroundSaves(appendonly, *seed), "") << "seed " << *seed;
+  }
+}
+
+TEST(PredecessorTest, AfterAnyPowerCutAReplacementIsCompleteOrUndone) {
+  for (CampaignSeeds seeds(1); const auto seed = seeds.Next();)
+    EXPECT_EQ(FaultAroundReplacement(*seed), "") << "seed " << *seed;
+}
+
+TEST(PredecessorTest, ThePowerCutsFindAMissingSyncOfASaveOrAReplacement) {
+  EXPECT_NE(FaultAroundSaves(false, 1, "redis_snapshot_sync"), "");
+  EXPECT_NE(FaultAroundSaves(false, 1, "redis_directory_sync"), "");
+  EXPECT_NE(FaultAroundSaves(true, 1, "append_only_folder_sync"), "");
+  EXPECT_NE(FaultAroundReplacement(1, "earlier_database_sync"), "");
+  bool is_found = false;
+  for (std::uint64_t seed = 1; seed <= 20 && !is_found; ++seed)
+    is_found = !FaultAroundSaves(true, 1000 * seed, "append_only_base_sync").empty();
+  EXPECT_TRUE(is_found);
+}
+
+TEST(PredecessorTest, AFullDiskAtAnyChangeOfAReplacementLosesNothing) {
+  for (std::uint64_t skip = 0;; ++skip) {
+    Volume volume(Files{{"dump.rdb", Rdb()}});
+    ASSERT_EQ(volume.AsRedis(false).Serve("CONFIG SET maxmemory 1gb"), "OK");
+    volume.Put("/redis/dump.rdb", RdbWith('7'));
+    volume.fs.Inject({.ops = {FileOp::kWrite, FileOp::kAllocate, FileOp::kLink, FileOp::kRename},
+                      .skip = skip,
+                      .code = Code::kNoSpace});
+    volume.Serve();
+    if (volume.fs.FaultCount() == 0) break;
+    volume.fs.Heal();
+    ASSERT_EQ(volume.Serve("GET a|CONFIG GET maxmemory"), R"("7", ["maxmemory" "1073741824"])")
+        << skip;
   }
 }
 

@@ -54,6 +54,20 @@ Result<ManifestEntry> ParseManifestLine(std::string_view line) {
 
 }  // namespace
 
+std::string_view WithoutBlock(std::string_view text) {
+  if (!text.starts_with(kBlockPrefix)) return text;
+  return text.substr(std::min(text.find('\n'), text.size() - 1) + 1);
+}
+
+std::string BaseLine(std::string_view name, std::uint64_t sequence) {
+  std::string word;
+  for (const char c : name) {
+    const bool is_plain = c > ' ' && c <= '~' && c != '"' && c != '\'' && c != '\\';
+    word += is_plain ? std::string(1, c) : fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+  }
+  return fmt::format("file {0}{1}{0} seq {2} type b\n", word == name ? "" : "\"", word, sequence);
+}
+
 Result<std::vector<std::string>> ParseAofManifest(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   std::vector<std::string> names;
@@ -64,6 +78,7 @@ Result<std::vector<std::string>> ParseAofManifest(std::string_view text) {
     text.remove_prefix(std::min(line.size() + 1, text.size()));
     const std::size_t first = line.find_first_not_of(" \t\r");
     if (first == std::string_view::npos || line[first] == '#') continue;
+    if (number == 1 && line.starts_with(kBlockPrefix)) continue;
     const std::string place = fmt::format("line {}: ", number);
     ASSIGN_OR_RETURN(ManifestEntry entry, ParseManifestLine(line).WithContext(place));
     if (entry.type == "h") continue;

@@ -14,10 +14,12 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "beachdb/result.h"
 #include "io/file_system.h"
+#include "predecessor/fingerprint.h"
 #include "predecessor/marker.h"
 #include "service/service.h"
 
@@ -54,22 +56,26 @@ class RedisDirectory {
   void Abandon();
 
   // Lets Redis read the append-only files again if they have all writes. REQUIRES: the database is
-  // open, its WAL is synced, and nothing writes to it any more.
+  // open, and nothing writes to it any more.
   Status Close();
 
  private:
   bool is_cluster() const { return settings_.cluster != service::kClusterOff; }
   std::string temporary_path() const;
-  Status ReadFiles();
-  Status CheckPosition();
-  Status BlockAppendOnlyFiles(bool are_known);
-  Status Replace(File& file, std::uint64_t seqno);
+  Status WriteMarker() const;
+  Status CheckPosition() const;
+  Status NameOwner() const;
+  Status ExamineAndBlock();
+  // Returns the fingerprints of those files that have the present state, if any snapshot had it.
+  std::optional<Fingerprints> FilesWithAllWrites() const;
+  // Refuses a save that would destroy data that no database has, or keeps a copy of that data.
+  Status ProtectUnknownFiles();
+  Status Replace(std::uint64_t seqno);
 
   service::Service& node_;
   const service::Settings& settings_ = node_.settings;
   FileSystem& fs_ = node_.environment.file_system();
   Marker marker_;
-  Status may_replace_;  // is an error while the directory may hold data that no database has
 };
 
 }  // namespace beachdb::predecessor

@@ -1,247 +1,254 @@
 #include "predecessor/takeover.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <functional>
+#include <optional>
+#include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "archive/restore/restore_target.h"
-#include "base/strings.h"
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
+#include "predecessor/aof_manifest.h"
+#include "predecessor/earlier_database.h"
+#include "predecessor/fingerprint.h"
+#include "predecessor/load_steps.h"
+#include "predecessor/marker.h"
 #include "predecessor/redis_files.h"
-#include "predecessor/replay.h"
+#include "predecessor/saved_position.h"
+#include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
-#include "server_base/data_directory.h"
 #include "service/errors.h"
 
 namespace beachdb::predecessor {
 namespace {
 
-constexpr std::string_view kPendingLoadName = "REDIS-LOAD";
-constexpr std::uint64_t kMarkerBytesMax = 4u << 20;
-
-// Returns the line with which the marker records that the load has not read `path`.
-std::string SkippedLine(const std::string& path) {
-  return fmt::format("# Not loaded: {}\n",
-                     EscapeBytes(path.substr(path.rfind('/') + 1), path.size()));
+// These two codes would lead to advice about the server's own files.
+Error LoadFailure(const Error& cause, const std::string& remedy = "") {
+  const Code code = cause.code();
+  return {code == Code::kCorruption || code == Code::kNotSupported ? Code::kInvalidArgument : code,
+          "cannot load Redis's files: " + cause.message() + remedy};
 }
 
 class Takeover {
  public:
-  explicit Takeover(service::Service& node) : node_(node) {}
+  Takeover(service::Service& node, const TakeoverChecks& checks) : node_(node), checks_(checks) {}
 
-  Status Run(const std::function<bool()>& should_stop) {
-    ASSIGN_OR_RETURN(const std::vector<std::string> names, OwnNames());
-    const auto has = [&](std::string_view name) { return std::ranges::count(names, name) > 0; };
-    const bool has_database = has(kCurrentName) || has(kEngineName);
-    if (!has(kPendingLoadName) && (has_database || is_cluster())) {
-      // A server that does not need the files also starts if it cannot read them.
-      if (const Status warned = WarnOfUnusedFiles(has_database || has(kNodeName)); !warned.ok())
-        node_.logger.Warning("cannot examine the files of Redis: " + warned.error().message());
+  Status Run() {
+    RETURN_IF_ERROR(
+        steps_.Recover().WithContext("cannot end the interrupted load of Redis's files: "));
+    ASSIGN_OR_RETURN(own_, DataDirectory::Read(fs_, directory_));
+    const Status examined = Examine();
+    if (examined.ok() && is_requested_ && !is_cluster()) {
+      RETURN_IF_ERROR(LoadAsRequested());
+      return CheckDirectory();
+    }
+    RETURN_IF_ERROR(CheckDirectory());
+    if (own_.has(kPendingLoadName) || (!own_.has_database() && !is_cluster())) {
+      RETURN_IF_ERROR(examined);
+      return StartWithoutDatabase();
+    }
+    // A server that does not need the files also starts if it cannot find out which there are.
+    if (!examined.ok()) {
+      node_.logger.Warning("cannot examine the files of Redis: " + examined.error().message());
       return OkStatus();
     }
-    ASSIGN_OR_RETURN(folder_, FindRedisFolder(fs_, settings_));
-    if (has_database) return LeaveMarker();
-    FindOtherAofFolders(fs_, settings_, folder_);
     WarnOfOtherNames();
-    if (!has(kPendingLoadName) && folder_.data().empty() && folder_.marker.empty())
-      return CheckEmptyStart();
-    Status done = LoadOrRefuse(should_stop);
-    if (done.ok()) return done;
-    // These two codes would lead to advice about the server's own files.
-    const Code code = done.error().code();
-    return Error(
-        code == Code::kCorruption || code == Code::kNotSupported ? Code::kInvalidArgument : code,
-        "cannot load Redis's files: " + done.error().message());
+    return is_cluster() ? StartNode() : StartWithDatabase();
   }
 
  private:
   bool is_cluster() const { return settings_.cluster != service::kClusterOff; }
 
-  Error AlreadyLoaded(const std::string& marker) const {
-    return service::InvalidArgument(
-        fmt::format("{} says that a server has already loaded them, but {} holds no database: "
-                    "mount the database's volume, correct dir, or restore a backup. To give up "
-                    "all writes since that load, delete the marker",
-                    marker, directory_));
+  Status CheckDirectory() const {
+    return checks_.check_directory ? checks_.check_directory() : OkStatus();
   }
 
-  Status LoadOrRefuse(const std::function<bool()>& should_stop) const {
-    if (!folder_.marker.empty()) return AlreadyLoaded(folder_.marker);
-    return is_cluster() || folder_.data().empty() ? RefuseUnfinishedLoad() : Load(should_stop);
+  Status Examine() {
+    ASSIGN_OR_RETURN(folder_, FindRedisFolder(fs_, settings_));
+    ASSIGN_OR_RETURN(marker_, ReadMarker(fs_, settings_, folder_));
+    if (folder_.data().empty()) return RemoveNeedlessRequest();
+    present_ = FingerprintsOf(fs_, settings_, folder_);
+    ASSIGN_OR_RETURN(is_requested_, fs_.Exists(LoadRequestPath(settings_)));
+    return OkStatus();
   }
 
-  Result<std::vector<std::string>> OwnNames() const {
-    ASSIGN_OR_RETURN(const NameKind kind, fs_.KindOf(directory_));
-    if (kind != NameKind::kDirectory && kind != NameKind::kLink) return std::vector<std::string>();
-    return fs_.List(directory_);
+  // Such a request would otherwise act on a later snapshot, and drop the writes after it.
+  Status RemoveNeedlessRequest() const {
+    return cluster::RemoveMarker(fs_, settings_.snapshot_dir(), LoadRequestName(settings_));
   }
 
-  // Locks the directory, and checks that all files of the engine in it are those of a load.
-  Status Claim(archive::RestoreTarget& target) const {
-    RETURN_IF_ERROR(target.Lock());
-    ASSIGN_OR_RETURN(const std::vector<std::string> names, OwnNames());
-    const auto has = [&](std::string_view name) { return std::ranges::count(names, name) > 0; };
-    if (has(kPendingLoadName) && has(kRestoringName) && !has(kCurrentName)) return OkStatus();
-    const auto remains = std::ranges::find_if(names, archive::IsFileOfRestore);
-    if (remains == names.end()) return OkStatus();
-    return service::InvalidArgument(
-        fmt::format("{} belongs to a database or an unfinished restore, which may be newer: "
-                    "complete that, or name an empty directory with --dir",
-                    JoinPath(directory_, *remains)));
+  bool IsUnknown(const std::string& print, const std::set<std::string>& known,
+                 bool accepts_skipped) const {
+    return !print.empty() && !known.contains(print) &&
+           !(accepts_skipped && marker_.skipped.contains(print));
   }
 
-  Status RefuseUnfinishedLoad() const {
-    archive::RestoreTarget target(fs_, directory_);
-    RETURN_IF_ERROR(Claim(target));
-    RETURN_IF_ERROR(target.Abandon());
-    return service::InvalidArgument(
-        fmt::format("a load was interrupted, and only a standalone server with the same files and "
-                    "options can repeat it; to start without that data, delete {}",
-                    JoinPath(directory_, kPendingLoadName)));
+  // Returns the new files. The snapshot also counts if the next start would find it new once the
+  // append-only files are gone.
+  std::vector<std::string> NewFiles() const {
+    const service::AppendOnly mode = AppendOnlyOf(settings_);
+    std::vector<std::string> paths;
+    if (mode != service::kAppendOnlyNo &&
+        IsUnknown(present_.append_only, marker_.append_only, mode == service::kAppendOnlyAuto)) {
+      paths = {folder_.aof_folder, folder_.single_aof};
+      std::erase(paths, "");
+    }
+    if ((mode != service::kAppendOnlyYes || present_.append_only.empty() || !paths.empty()) &&
+        IsUnknown(present_.snapshot, marker_.snapshots, mode != service::kAppendOnlyNo))
+      paths.push_back(folder_.snapshot);
+    return paths;
   }
 
-  std::string MarkerHeading() const {
-    return fmt::format(
-        "# beachd has loaded Redis's data into {}, and does not update the files below.\n",
-        directory_);
-  }
-
-  Result<std::string> MarkerText() const {
-    ASSIGN_OR_RETURN(const RedisFolder now, InspectFolder(fs_, settings_, folder_.directory));
-    if (!now.marker.empty()) return AlreadyLoaded(now.marker);  // Another server was faster.
-    ASSIGN_OR_RETURN(const std::vector<std::string> lines, Fingerprints(fs_, now));
-    std::string text =
-        MarkerHeading() +
-        "# While this marker exists, beachd refuses to start without its database.\n";
-    for (const std::string& line : lines) text += line;
-    return text;
-  }
-
-  Status Load(const std::function<bool()>& should_stop) const {
-    ASSIGN_OR_RETURN(const std::string marker, MarkerText());
-    ASSIGN_OR_RETURN(const RedisFiles files, ChooseFiles(fs_, settings_, folder_));
+  Status Load(const RedisFiles& files, bool replaces) {
     if (!files.is_append_only && settings_.appendonly == service::kAppendOnlyYes)
       node_.logger.Warning(
           "appendonly is yes, but there are no append-only files, so the server loads " +
           folder_.snapshot);
-    for (const SkippedData& skipped : files.skipped) {
-      node_.logger.Warning(fmt::format("{}; if it has the newer data, {} {}", skipped.Describe(),
-                                       HowToLoadAgain(), skipped.remedy));
-    }
-    archive::RestoreTarget target(fs_, directory_);
-    RETURN_IF_ERROR(Claim(target));
-    if (Status built = Build(target, files, marker, should_stop); !built.ok()) {
-      if (const Status removed = RemoveTraces(target); !removed.ok())
-        node_.logger.Warning("the next start removes the rest of the load: " +
-                             removed.error().message());
-      return built;
-    }
-    RETURN_IF_ERROR(target.Publish());
-    return LeaveMarker();
+    for (const SkippedData& skipped : files.skipped) node_.logger.Warning(skipped.Describe());
+    return steps_.Run(folder_, files, replaces, checks_.should_stop);
   }
 
-  Status Build(archive::RestoreTarget& target, const RedisFiles& files, const std::string& marker,
-               const std::function<bool()>& should_stop) const {
-    std::string text = marker;
-    for (const SkippedData& skipped : files.skipped) text += SkippedLine(skipped.path);
-    RETURN_IF_ERROR(ReplaceFileDurably(fs_, directory_, kPendingLoadName, text));
-    RETURN_IF_ERROR(target.BeginLocked(/*kept=*/""));
-    RETURN_IF_ERROR(ReserveReplacement(fs_, folder_.directory, kLoadedName, text.size())
-                        .WithContext("the server must be able to write a marker beside them: "));
-    Status built = BuildDatabase(node_, files, target.work(), should_stop);
-    ASSIGN_OR_RETURN(const std::string marker_now, MarkerText());
-    if (marker_now == marker) return built;
+  Status CheckArchiveIsUnused() const {
+    if (!checks_.check_archive_is_unused) return OkStatus();
+    Status checked = checks_.check_archive_is_unused();
+    if (checked.ok() || checked.error().code() != Code::kConflict) return checked;
     return service::InvalidArgument(
-        fmt::format("the files in {} have changed during the load: stop Redis first, or copy it "
-                    "while it runs with `beach follow`",
-                    folder_.directory));
+        "they would start a new database, which cannot continue the archive: give --archive "
+        "another prefix");
   }
 
-  Status RemoveTraces(archive::RestoreTarget& target) const {
-    RETURN_IF_ERROR(target.Abandon());
-    RETURN_IF_ERROR(RemoveTree(fs_, JoinPath(folder_.directory, kLoadedName) + ".new"));
-    return cluster::RemoveMarker(fs_, directory_, kPendingLoadName);
+  Status LoadAsRequested() {
+    const bool replaces =
+        !own_.has(kPendingLoadName) && std::ranges::any_of(own_.names, IsPartOfDatabase);
+    const auto load = [&]() -> Status {
+      ASSIGN_OR_RETURN(const RedisFiles files, ChooseFiles(fs_, settings_, folder_));
+      if (files.paths.empty()) return service::InvalidArgument(files.skipped.front().Describe());
+      RETURN_IF_ERROR(CheckArchiveIsUnused());
+      return Load(files, replaces);
+    };
+    Status done = load();
+    if (done.ok()) return done;
+    return LoadFailure(done.error(), fmt::format("; to cancel the load, run `rm {}`",
+                                                 ShellWord(LoadRequestPath(settings_))));
   }
 
-  Status LeaveMarker() const {
-    RETURN_IF_ERROR(
-        fs_.SyncDirectory(directory_));  // A killed process may not have synced CURRENT.
-    ASSIGN_OR_RETURN(const std::string text,
-                     fs_.ReadFile(JoinPath(directory_, kPendingLoadName), kMarkerBytesMax));
-    RETURN_IF_ERROR(ReplaceFileDurably(fs_, folder_.directory, kLoadedName, text));
-    RETURN_IF_ERROR(cluster::RemoveMarker(fs_, directory_, kPendingLoadName));
-    node_.logger.Info(fmt::format(
-        "loaded Redis's data into {}; its files in {} are unchanged, and will not get new writes",
-        directory_, folder_.directory));
+  // ---- a standalone server without a database ---------------------------------------------------
+
+  Status StartWithoutDatabase() {
+    FindOtherAofFolders(fs_, settings_, folder_);
+    WarnOfOtherNames();
+    if (!own_.has(kPendingLoadName) && folder_.data().empty() && folder_.marker.empty())
+      return CheckEmptyStart();
+    const Status done = LoadFirst();
+    return done.ok() ? done : LoadFailure(done.error());
+  }
+
+  Error DatabaseIsMissing(const std::string& evidence) const {
+    const std::string offer = OfferOfSnapshot(node_);
+    return service::InvalidArgument(fmt::format(
+        "{} says that a database has newer data, but {} holds no database: mount the database's "
+        "volume, correct dir, or restore a backup{}",
+        evidence, directory_, offer.empty() ? "; to start empty, delete the marker" : offer));
+  }
+
+  Status LoadFirst() {
+    if (!folder_.marker.empty()) return DatabaseIsMissing(folder_.marker);
+    ASSIGN_OR_RETURN(const RedisFiles files, ChooseFiles(fs_, settings_, folder_));
+    if (own_.has(kPendingLoadName) && (is_cluster() || files.paths.empty())) {
+      RETURN_IF_ERROR(steps_.AbandonFirstLoad());
+      return service::InvalidArgument(
+          fmt::format("a load was interrupted, and only a standalone server with the same files "
+                      "and options can repeat it; to start without that data, delete {}",
+                      JoinPath(directory_, kPendingLoadName)));
+    }
+    if (files.paths.empty()) {
+      for (const SkippedData& skipped : files.skipped) node_.logger.Warning(skipped.Describe());
+      return OkStatus();
+    }
+    if (files.is_append_only && !folder_.aof_folder.empty()) {
+      ASSIGN_OR_RETURN(const std::string text, ReadManifest(fs_, settings_, folder_.aof_folder));
+      if (text.starts_with(kBlockPrefix))
+        return DatabaseIsMissing(JoinPath(folder_.aof_folder, ManifestName(settings_)));
+    }
+    return Load(files, /*replaces=*/false);
+  }
+
+  // ---- a standalone server with a database ------------------------------------------------------
+
+  Status StartWithDatabase() {
+    const std::vector<std::string> paths = NewFiles();
+    if (paths.empty()) return WarnOfUnusedFiles();
+    RETURN_IF_ERROR(steps_.Lock());
+    const std::string keep =
+        fmt::format("; to keep the database instead, run `{}`", MoveAwayCommand(paths));
+    const Result<RedisFiles> files = ChooseFiles(fs_, settings_, folder_);
+    if (!files.ok()) return LoadFailure(files.error(), keep);
+    ASSIGN_OR_RETURN(const bool may_replace, MayReplace(*files));
+    if (!may_replace) {
+      return service::InvalidArgument(fmt::format(
+          "this server has neither loaded nor written {}, but its database in {} may have newer "
+          "data; to load the files and set the database aside, run `{}`{}",
+          paths.front(), directory_, LoadCommand(settings_), keep));
+    }
+    Status done = CheckArchiveIsUnused();
+    if (done.ok()) done = Load(*files, /*replaces=*/true);
+    return done.ok() ? done : LoadFailure(done.error(), keep);
+  }
+
+  Result<bool> MayReplace(const RedisFiles& files) const {
+    ASSIGN_OR_RETURN(const Db db, ReadClosedDatabase(node_, directory_));
+    ASSIGN_OR_RETURN(const bool has_keys, cluster::HasUserKeys(db));
+    if (!has_keys) return true;
+    // A file that the server has left out while it ran is older than the database.
+    if (marker_.skipped.contains(files.is_append_only ? present_.append_only : present_.snapshot))
+      return false;
+    ASSIGN_OR_RETURN(const auto position, ReadSavedPosition(fs_, directory_));
+    return position && position->IsCurrentIn(db);
+  }
+
+  Status WarnOfUnusedFiles() const {
+    const auto warn = [&](const std::string& path, const char* reason, const char* remedy) {
+      node_.logger.Warning(SkippedData{path, reason, remedy}.Describe());
+    };
+    if (IsUnknown(present_.append_only, marker_.append_only, false))
+      warn(folder_.aof(), "appendonly is not yes", "with --appendonly yes");
+    if (IsUnknown(present_.snapshot, marker_.snapshots, false))
+      warn(folder_.snapshot, "appendonly is not no", "with --appendonly no");
+    if (folder_.data().empty() || folder_.marker.empty() || own_.has(kSavedPositionName))
+      return OkStatus();
+    ASSIGN_OR_RETURN(const std::string text, fs_.ReadFile(folder_.marker, kMarkerBytesMax));
+    if (text.starts_with(MarkerHeading(settings_))) return OkStatus();
+    node_.logger.Warning(
+        fmt::format("{} was loaded earlier, but {} names another path than {}; check that this "
+                    "database has the keys before a snapshot replaces Redis's files",
+                    folder_.data(), folder_.marker, directory_));
     return OkStatus();
   }
 
-  Status WarnOfUnusedFiles(bool has_data) {
-    ASSIGN_OR_RETURN(folder_, FindRedisFolder(fs_, settings_));
-    WarnOfOtherNames();
-    if (!has_data && !folder_.marker.empty()) {
+  // ---- a node of a cluster ----------------------------------------------------------------------
+
+  Status StartNode() const {
+    if (!own_.has_database() && !own_.has(kNodeName) && !folder_.marker.empty()) {
       node_.logger.Warning(
           fmt::format("{} names a database with the data of Redis, but this node starts without a "
                       "database, and gets only the data of its cluster",
                       folder_.marker));
-      return OkStatus();
     }
-    if (folder_.data().empty()) return OkStatus();
-    if (folder_.marker.empty()) {
-      node_.logger.Warning(
-          fmt::format("{} holds Redis data, which {} does not load by itself; {}", folder_.data(),
-                      is_cluster() ? "a cluster" : "an existing database", HowToAddKeys()));
-      return OkStatus();
+    const std::vector<std::string> paths = NewFiles();
+    if (paths.empty()) return OkStatus();
+    const std::string text =
+        fmt::format("{} holds Redis data, which a cluster does not load by itself; {}",
+                    paths.front(), HowToAddKeys());
+    if (marker_.saved_at != 0) {
+      return service::InvalidArgument(
+          fmt::format("{}, under the name that it has after `{}`, which lets this node start", text,
+                      MoveAwayCommand(paths)));
     }
-    ASSIGN_OR_RETURN(const std::string text, fs_.ReadFile(folder_.marker, kMarkerBytesMax));
-    ASSIGN_OR_RETURN(const std::vector<std::string> lines, Fingerprints(fs_, folder_));
-    const auto is_listed = [&](const std::string& line) {
-      return text.find(line) != std::string::npos;
-    };
-    std::vector<std::string> skipped = {folder_.aof_folder, folder_.single_aof, folder_.snapshot};
-    std::erase_if(skipped, [&](const std::string& path) { return !is_listed(SkippedLine(path)); });
-    if (!std::ranges::all_of(lines, is_listed)) {
-      node_.logger.Warning(fmt::format(
-          "Redis's files, such as {}, have changed since they were loaded, and this server "
-          "does not have those changes; if Redis has the newer data, {}",
-          folder_.data(), HowToLoadAgain()));
-    } else if (!skipped.empty() && text.starts_with(MarkerHeading())) {
-      node_.logger.Warning(fmt::format(
-          "Redis's files lack all writes since their load, which left out {}; check that this "
-          "database has the keys before you remove them",
-          fmt::join(skipped, " and ")));
-    } else if (text.starts_with(MarkerHeading())) {
-      node_.logger.Warning(folder_.data() +
-                           " was loaded earlier, and lacks all later writes; remove Redis's files "
-                           "once you no longer need them");
-    } else {
-      node_.logger.Warning(
-          fmt::format("{} was loaded earlier, but {} names another path than {}; check that this "
-                      "database has the keys before you remove Redis's files",
-                      folder_.data(), folder_.marker, directory_));
-    }
+    node_.logger.Warning(text);
     return OkStatus();
-  }
-
-  std::string HowToLoadAgain() const {
-    const std::string& outer = folder_.directory;
-    const std::string prefix = outer.ends_with('/') ? outer : outer + "/";
-    // A start without --dir would find a subfolder again, and serve its outdated data.
-    const bool is_subfolder = directory_.starts_with(prefix) && directory_ != prefix;
-    return fmt::format(
-        "stop the server, delete {}, {}", JoinPath(outer, kLoadedName),
-        is_subfolder
-            ? fmt::format("move {} away, and start again", directory_)
-            : fmt::format("and from then on start with --redis-dir {} and a new folder as --dir",
-                          outer));
   }
 
   std::string HowToAddKeys() const {
@@ -281,16 +288,32 @@ class Takeover {
   }
 
   service::Service& node_;
+  const TakeoverChecks& checks_;
   const service::Settings& settings_ = node_.settings;
   const std::string& directory_ = settings_.dir;
   FileSystem& fs_ = node_.environment.file_system();
+  LoadSteps steps_{node_};
+  DataDirectory own_;
   RedisFolder folder_;
+  Marker marker_;
+  Fingerprints present_;
+  bool is_requested_ = false;
 };
 
 }  // namespace
 
-Status TakeOverFromRedis(service::Service& node, const std::function<bool()>& should_stop) {
-  return Takeover(node).Run(should_stop);
+Status TakeOverFromRedis(service::Service& node, const TakeoverChecks& checks) {
+  return Takeover(node, checks).Run();
+}
+
+std::string OfferOfSnapshot(service::Service& node) {
+  const Result<RedisFolder> folder = FindRedisFolder(node.environment.file_system(), node.settings);
+  if (!folder.ok()) return "";
+  const bool reads_logs = AppendOnlyOf(node.settings) != service::kAppendOnlyNo;
+  const std::string& path = reads_logs ? folder->data() : folder->snapshot;
+  if (path.empty()) return "";
+  return fmt::format("; to start from {}, which lacks the writes after the last snapshot, run `{}`",
+                     path, LoadCommand(node.settings));
 }
 
 }  // namespace beachdb::predecessor

@@ -1,25 +1,38 @@
-// Decides what a starting server does with the files of the Redis that it replaces. A load has
-// these steps, and each is durable before the next one begins:
+// Decides what a starting server does with the files of Redis. A file is *new* if Redis would read
+// it with this configuration, and the marker does not list it as loaded or written.
 //
-//   1. Write REDIS-LOAD into the data directory, with the text of the later marker.
-//   2. Build and publish the database like a restore (see archive/restore/restore_target.h).
-//   3. Write the marker beside Redis's files.
-//   4. Remove REDIS-LOAD. Only then does the server open the database.
+//   A standalone server has                  New files are
+//   no database and no marker                loaded
+//   nothing beyond its last snapshot         loaded, and replace the database
+//   later writes, or a marker alone          refused, unless the user has requested the load
 //
-// A start that finds REDIS-LOAD continues with step 3 if the database exists, and otherwise begins
-// again. Without that file, it never removes the remains of a database or of a restore.
+// A node of a cluster loads nothing. It refuses a file that has replaced its own snapshot, and
+// warns of other new files.
 #pragma once
 
 #include <functional>
+#include <string>
 
 #include "beachdb/result.h"
 #include "service/service.h"
 
 namespace beachdb::predecessor {
 
-// Loads Redis's files if the server is standalone and has no database, and otherwise warns of them.
+// Each function may be empty.
+struct TakeoverChecks {
+  std::function<bool()> should_stop = {};
+  // Refuses a data directory that must not be served. A requested load runs before it.
+  std::function<Status()> check_directory = {};
+  // Returns kConflict if the server's archive holds data, which a new database cannot continue.
+  std::function<Status()> check_archive_is_unused = {};
+};
+
 // The server must not start after an error, which is kShutDown if `should_stop` has returned true.
 // REQUIRES: the node's database is not open.
-Status TakeOverFromRedis(service::Service& node, const std::function<bool()>& should_stop);
+Status TakeOverFromRedis(service::Service& node, const TakeoverChecks& checks);
+
+// Returns a clause for the error of a damaged database, which says how to load Redis's files
+// instead. It is empty if there are none.
+std::string OfferOfSnapshot(service::Service& node);
 
 }  // namespace beachdb::predecessor
