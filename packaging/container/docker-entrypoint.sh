@@ -13,7 +13,8 @@ refuse() { say "$@"; exit 2; }
 # their owner, because services may share a folder. Symbolic links are not followed.
 take_over_data() {
   local path foreign paths=(./*.rdb ./*.aof ./appendonlydir ./beachd-*) status=0
-  [ ! -e db/LOCK ] || paths+=(./db)
+  # Release 0.5.0 kept the database in a folder whose name other services use too.
+  if grep -qs '^beachdb-' db/IDENTITY db/NODE; then paths+=(./db); fi
   for path in "${paths[@]}"; do
     [ -e "$path" ] || continue
     # The user redis searches, because root may lack the capability to read that user's folders.

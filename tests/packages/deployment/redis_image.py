@@ -3,7 +3,6 @@
 import os
 import re
 import secrets
-import shlex
 import shutil
 import signal
 from dataclasses import dataclass, replace
@@ -14,12 +13,11 @@ from compose_service import ComposeService
 from container import Mount
 from image import REDIS_COMPATIBLE, Image
 from pod import Host
-from steps import ROOT, Failure, Json, check, run, wait_until
+from steps import Json, check, run, wait_until
 
 PASSWORD = secrets.token_hex(16)
 # Debian's redis-check-rdb is the server of Redis under another name. Redis's image has no protected mode.
 REAL_REDIS = '#!/bin/bash\nexec -a redis-server /usr/bin/redis-check-rdb "$@" --protected-mode no\n'
-GUIDE = ROOT / "docs/guides/move-from-redis.md"
 
 
 @dataclass(frozen=True)
@@ -113,10 +111,9 @@ class RedisService(ComposeService):
 def check_replacement(service: RedisService) -> None:
     service.check("the health check fails without a server", not service.is_healthy())
     service.fill_with_redis()
-    old_files = {path: path.read_bytes() for path in service.data.rglob("*") if path.is_file()}
     service.start()
     service.check("the data of Redis is present", service.jobs(), ["old"])
-    service.check("the database is in the same volume", (service.data / "db/CURRENT").exists())
+    service.check("the database is in the same volume", (service.data / "beachd-data/CURRENT").exists())
     service.check_behaviour()
     service.check("SIGTERM stops the server", [service.ask("RPUSH jobs stopped"), service.stop()], ["2", 0])
     log = service.log.read_text()
@@ -130,18 +127,11 @@ def check_replacement(service: RedisService) -> None:
     service.stop(signal.SIGKILL)
     service.start()
     service.check("the data survives SIGTERM and SIGKILL", service.jobs(), ["old", "stopped", "killed"])
-    service.stop()
-    service.check("the files of Redis are unchanged", {path: path.read_bytes() for path in old_files}, old_files)
+    service.check("the server saves for Redis", [service.ask("SAVE"), service.stop()], ["OK", 0])
 
 
 def check_way_back(service: RedisService) -> None:
-    """Runs the guide's commands on the volume that check_replacement has left, and then switches once more."""
-    commands = re.findall(r"docker compose run --rm redis (sh -ec '[^']*'|cp .*)", GUIDE.read_text())
-    if len(commands) != 2:
-        raise Failure(f"expected two commands for the way back in {GUIDE}, found {commands}")
-    for command in commands if (service.data / "appendonlydir").exists() else commands[:1]:
-        code, output = service.run_to_end(*shlex.split(command))
-        service.check("the guide's command succeeds", code == 0 or output)
+    """Starts Redis on the volume that check_replacement has left, and then switches once more."""
     # The image of Redis 8 changes no owner in a volume with files that it does not know.
     service.fields["environment"] = service.fields.get("environment", {}) | {"SKIP_FIX_PERMS": "1"}
     service.start_redis()
@@ -150,15 +140,14 @@ def check_way_back(service: RedisService) -> None:
     service.start()
     service.check("a second switch loads the newer data", service.jobs(), ["old", "stopped", "killed", "back"])
     service.stop()
-    code, output = service.run_to_end(*shlex.split(commands[0]))
-    service.check("the guide's command succeeds a second time", code == 0 or output)
 
 
 def check_takeover(service: RedisService) -> None:
     service.fill_with_redis()
-    neighbour = service.data / "file-of-another-service"
+    neighbour = service.data / "db/LOCK"  # Another service has its database there.
+    neighbour.parent.mkdir()
     neighbour.touch()
-    (service.data / "beachd-link").symlink_to(neighbour.name)
+    (service.data / "beachd-link").symlink_to("db/LOCK")
     for files in ("files of Redis", "database"):
         run("chown", "--recursive", "0:0", service.data)
         service.start()
@@ -178,14 +167,12 @@ def check_takeover(service: RedisService) -> None:
 def check_doubtful_data(service: RedisService) -> None:
     service.fill_with_redis()
     command = service.fields.pop("command")
-    service.check_refusal("appendonly")
-    service.fields["command"] = ["--appendonly", "no"]
     os.truncate(service.data / "dump.rdb", 40)
     service.check_refusal("dump.rdb")
     service.fields["command"] = command
     service.start()
     service.check("the refusals have cost no data", (service.jobs(), service.stop()), (["old"], 0))
-    shutil.rmtree(service.data / "db")
+    shutil.rmtree(service.data / "beachd-data")
     service.check_refusal("beachd-loaded.txt")
 
 

@@ -23,6 +23,7 @@ class RedisConfTest : public ConfigTest {
   void MakeDatabase(const std::string& folder) const {
     std::filesystem::create_directories(directory_ + "/" + folder);
     Write(folder + "/CURRENT", "");
+    Write(folder + "/IDENTITY", "beachdb-identity 1");
   }
 };
 
@@ -281,8 +282,9 @@ TEST_F(RedisConfTest, TheCheckReportsTheChoiceAmongTheFilesOfRedis) {
   const std::string conf = Write("redis.conf", "dir '" + directory_ + "'");
   Write("dump.rdb", "");
   Write("appendonly.aof", "");
-  EXPECT_THAT(Loaded({conf, "--check-config"}, "port"), HasSubstr("one may be outdated"));
-  EXPECT_THAT(Load({conf, "--check-config", "--appendonly", "no"}).value().warnings,
+  EXPECT_THAT(Loaded({"--dir", directory_, "--check-config"}, "port"),
+              HasSubstr("may be outdated"));
+  EXPECT_THAT(Load({conf, "--check-config"}).value().warnings,
               testing::Contains(HasSubstr("leaves out " + directory_ + "/appendonly.aof")));
   MakeDatabase("beachd-data");
   EXPECT_EQ(Loaded({conf, "--check-config"}, "port"), "=6379");
@@ -314,11 +316,41 @@ TEST_F(RedisConfTest, TheDefaultImageDemandsAPasswordWithACommandOfRedis) {
   EXPECT_TRUE(server::LoadAccess(Load({"redis-server", "--requirepass", "whelk"}).value()).ok());
 }
 
+TEST_F(RedisConfTest, AnImageUsesTheFolderDbOnlyIfItHoldsItsDatabase) {
+  const Variable image("BEACHD_DEFAULT_DIR", directory_ + "/beachd-data");
+  const auto folders = [&] {
+    return Words{Loaded({}, "dir"), Loaded({"redis-server", "--dir", directory_}, "dir")};
+  };
+  MakeDatabase("db");
+  EXPECT_THAT(folders(), testing::Each("=" + directory_ + "/db"));
+  Write("db/IDENTITY", "the UUID of a RocksDB");
+  EXPECT_THAT(folders(), testing::Each("=" + directory_ + "/beachd-data"));
+}
+
+TEST_F(RedisConfTest, EachDbfilenameHasItsOwnFolder) {
+  const std::string usual = "=" + directory_ + "/beachd-data";
+  const auto folder = [&](const std::string& name) {
+    return Loaded({"redis-server", "--dir", directory_, "--dbfilename", name}, "dir");
+  };
+  EXPECT_EQ(folder("dump.rdb"), usual);
+  EXPECT_EQ(folder("shop.rdb"), usual + "-shop.rdb");
+
+  // Release 0.5.0 has loaded shop.rdb. Its folder is expected even while it is not mounted.
+  Write("beachd-loaded.txt", "# beachd has loaded\n0123abcd 20 shop.rdb\n");
+  EXPECT_EQ(folder("shop.rdb"), usual);
+  MakeDatabase("beachd-data");
+  EXPECT_EQ(folder("shop.rdb"), usual);
+  EXPECT_THAT(folder("wiki.rdb"), HasSubstr("beachd-data has one"));
+  Write("beachd-data/DBFILENAME", "shop.rdb\n");
+  EXPECT_EQ(folder("shop.rdb"), usual);
+  EXPECT_EQ(folder("wiki.rdb"), usual + "-wiki.rdb");
+  EXPECT_EQ(folder("dump.rdb"), usual + "-dump.rdb");
+}
+
 TEST_F(RedisConfTest, AFileCannotSilentlyLeaveTheDatabaseOfAnImage) {
   const std::string usual = directory_ + "/db", toml = Write("a.toml", "dir = 'elsewhere'");
-  const Variable image("BEACHD_DEFAULT_DIR", usual);
+  const Variable image("BEACHD_DEFAULT_DIR", directory_ + "/beachd-data");
   EXPECT_EQ(Loaded({}, "redis-dir"), "=" + directory_);
-  EXPECT_EQ(FromFile("dir '" + directory_ + "/'", "dir"), "=" + usual);
   EXPECT_EQ(Loaded({"--config", toml}, "dir"), "=elsewhere");
   MakeDatabase("db");
   EXPECT_THAT(Loaded({"--config", toml}, "dir"), HasSubstr(usual + " holds a database"));

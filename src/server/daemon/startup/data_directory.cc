@@ -1,13 +1,18 @@
 #include "daemon/startup/data_directory.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <set>
 #include <string_view>
 #include <system_error>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -15,20 +20,69 @@
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "io/file_system.h"
+#include "io/labelled_file.h"
+#include "predecessor/marker.h"
 #include "predecessor/redis_files.h"
 #include "service/errors.h"
 
 namespace beachdb::server {
 namespace {
 
+// The images of release 0.5.0 kept the database in this folder of their volume.
+constexpr std::string_view kFormerFolder = "db";
+
 // Returns whether the folder holds a database or its remains. Opening the database reports a folder
 // that cannot be read.
 bool ShowsDatabase(const std::filesystem::path& folder) {
-  return std::ranges::any_of(std::array{kCurrentName, kIdentityName, kNodeName, kRestoringName},
-                             [&](std::string_view name) {
-                               std::error_code unreadable;
-                               return std::filesystem::is_regular_file(folder / name, unreadable);
-                             });
+  // LevelDB and RocksDB have files of the same names, and may well be in a folder of this name.
+  const bool needs_label = folder.filename() == kFormerFolder;
+  const auto is_there = [&](std::string_view name) {
+    std::error_code unreadable;
+    if (!std::filesystem::is_regular_file(folder / name, unreadable)) return false;
+    if (!needs_label) return name != kEventsName;
+    const auto labelled = ReadLabelledFile(PosixFileSystem(), folder / name, "beachdb-");
+    return name == kRestoringName || !labelled.ok() || labelled->has_value();
+  };
+  return std::ranges::any_of(
+      std::array{kCurrentName, kIdentityName, kNodeName, kRestoringName, kEventsName}, is_there);
+}
+
+bool IsMountPoint(const std::filesystem::path& folder) {
+  struct ::statx status {};
+  return ::statx(AT_FDCWD, folder.c_str(), 0, 0, &status) == 0 &&
+         (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+// Returns whether the database has recorded another dbfilename.
+bool HasOtherOwner(const std::filesystem::path& folder, const service::Settings& settings) {
+  const auto owner = PosixFileSystem().ReadFile(folder / predecessor::kOwnerName, PATH_MAX);
+  return owner.ok() && *owner != settings.dbfilename + "\n";
+}
+
+// Returns the database's folder in Redis's directory `outer`. `usual` are the places in which a
+// server with any dbfilename may have its database, and `fresh` is the place for a new one.
+std::filesystem::path FolderIn(const std::filesystem::path& outer,
+                               const std::vector<std::filesystem::path>& usual,
+                               const std::filesystem::path& fresh,
+                               const service::Settings& settings) {
+  std::filesystem::path own = outer / predecessor::FolderOfInstance(settings);
+  if (ShowsDatabase(own)) return own;
+  // Release 0.5.0 recorded no owner, but its marker names the snapshot that it has loaded.
+  const auto marker =
+      PosixFileSystem().ReadFile(outer / predecessor::kMarkerName, predecessor::kMarkerBytesMax);
+  const bool has_loaded_other = marker.ok() && predecessor::NamesOtherSnapshot(*marker, settings);
+  bool is_shared = false;
+  for (const std::filesystem::path& place : usual) {
+    if (!ShowsDatabase(place)) continue;
+    std::error_code unreadable;
+    const bool has_owner = std::filesystem::exists(place / predecessor::kOwnerName, unreadable);
+    if (!(has_owner ? HasOtherOwner(place, settings) : has_loaded_other)) return place;
+    is_shared = true;
+  }
+  if (is_shared || has_loaded_other) return own;
+  // The marker must still refuse a start without the database, and a mount must still hold it.
+  const bool is_expected = marker.ok() || fresh.filename() == kFormerFolder;
+  return is_expected || settings.dbfilename == service::Settings().dbfilename ? fresh : own;
 }
 
 bool MayLoadRedisFiles(const service::Settings& settings) {
@@ -44,9 +98,11 @@ Status CheckForOtherDatabases(service::Settings& settings, DirSource source,
   ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
   std::set<std::string> seen = {chosen};
   for (const std::string& folder : folders) {
-    for (const std::string& name : {std::string("."), service::Settings().dir, name_in_image}) {
+    for (const std::string& name :
+         {std::string("."), service::Settings().dir, std::string(kFormerFolder), name_in_image}) {
       ASSIGN_OR_RETURN(const std::string other, ResolvedPath(JoinPath(folder, name)));
       if (!seen.insert(other).second || !ShowsDatabase(other)) continue;
+      if (!is_named && HasOtherOwner(other, settings)) continue;
       if (!ShowsDatabase(chosen) && (!is_named || folder == chosen)) {
         return service::InvalidArgument(fmt::format(
             "{0} has no database, but {1} has one: to serve it, set the option dir to {1}, as with "
@@ -98,33 +154,42 @@ Result<std::string> ResolvedPath(const std::string& path) {
 
 Status PlaceDatabase(service::Settings& settings, DirSource source, const std::string& image_dir) {
   using std::filesystem::path;
-  const path usual =
-      (path(image_dir.empty() ? service::Settings().dir : image_dir) / "").parent_path();
+  const std::string usual = service::Settings().dir;
+  path in_image;
+  if (!image_dir.empty()) {
+    ASSIGN_OR_RETURN(in_image, ResolvedPath(image_dir));
+  }
+  const path volume = in_image.parent_path();
+  const path former = volume / kFormerFolder;
   if (source == DirSource::kDirective) {
-    ASSIGN_OR_RETURN(const std::string folder, ResolvedPath(settings.dir));
+    ASSIGN_OR_RETURN(const path folder, ResolvedPath(settings.dir));
     if (std::error_code failure; !std::filesystem::is_directory(folder, failure))
-      return service::InvalidArgument("dir: " + folder +
+      return service::InvalidArgument("dir: " + folder.string() +
                                       " is not an accessible directory: create or mount it");
     if (settings.redis_dir.empty()) settings.redis_dir = folder;
-    const path inner = folder / usual.filename();
     // An earlier start may have used the option dir, or may have run outside an image.
-    const std::array<path, 3> places = {inner, folder, path(folder) / service::Settings().dir};
-    const auto* const used = std::ranges::find_if(places, ShowsDatabase);
-    settings.dir = used != places.end() ? *used : inner;
+    const std::vector<path> places =
+        image_dir.empty() ? std::vector{folder / usual, folder}
+                          : std::vector{folder / kFormerFolder, folder, folder / usual};
+    const bool has_own_volume = folder == volume && IsMountPoint(former);
+    settings.dir = FolderIn(folder, places, has_own_volume ? former : folder / usual, settings);
+    return OkStatus();
   }
   if (image_dir.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
-  ASSIGN_OR_RETURN(const std::string in_image, ResolvedPath(image_dir));
-  if (chosen == in_image) {
-    if (settings.redis_dir.empty()) settings.redis_dir = path(in_image).parent_path();
+  if (source == DirSource::kDefault)
+    settings.dir =
+        FolderIn(volume, {former, in_image}, IsMountPoint(former) ? former : in_image, settings);
+  ASSIGN_OR_RETURN(const path chosen, ResolvedPath(settings.dir));
+  if (source == DirSource::kDefault || chosen == in_image || chosen == former) {
+    if (settings.redis_dir.empty()) settings.redis_dir = volume;
     return OkStatus();
   }
   // The image of release 0.4.0 overrode the file, so the current data is in the image's directory.
-  if (source == DirSource::kTomlFile && ShowsDatabase(in_image)) {
+  if (source == DirSource::kTomlFile && ShowsDatabase(former)) {
     return service::InvalidArgument(fmt::format(
         "the configuration file sets dir to {0}, but the image's directory {1} holds a database: "
         "remove dir from the file to keep serving it, or confirm the change with BEACHD_DIR={0}",
-        settings.dir, in_image));
+        settings.dir, former.string()));
   }
   return OkStatus();
 }
@@ -139,8 +204,7 @@ Status CheckForUnusedData(service::Settings& settings, DirSource source,
     ASSIGN_OR_RETURN(const std::string resolved, ResolvedPath(folder));
     folders.insert(resolved);
   }
-  RETURN_IF_ERROR(CheckForOtherDatabases(settings, source, folders,
-                                         image_dir.empty() ? "db" : in_image.filename().string()));
+  RETURN_IF_ERROR(CheckForOtherDatabases(settings, source, folders, in_image.filename().string()));
   // A volume of Redis often gets the database as a subdirectory.
   folders.insert(std::filesystem::path(chosen).parent_path());
   return WarnOfOtherRedisFiles(settings, folders);
@@ -154,8 +218,7 @@ Status CheckChoiceOfRedisFiles(service::Settings& settings) {
     ASSIGN_OR_RETURN(const auto files,
                      predecessor::ChooseFiles(PosixFileSystem(), settings, folder));
     for (const predecessor::SkippedData& skipped : files.skipped) {
-      settings.warnings.push_back(fmt::format("{}; if it has the newer data, start {}",
-                                              skipped.Describe(), skipped.remedy));
+      settings.warnings.push_back(skipped.Describe());
     }
     return OkStatus();
   };
@@ -168,7 +231,8 @@ Status CheckChoiceOfRedisFiles(service::Settings& settings) {
 
 Status CheckRedisHasStopped(const service::Settings& settings) {
   std::error_code unknown;  // A process that cannot be examined does not prevent the start.
-  if (!MayLoadRedisFiles(settings) || !std::filesystem::is_regular_file(settings.pid_file, unknown))
+  const bool uses_files = MayLoadRedisFiles(settings) || settings.starts_like_redis;
+  if (!uses_files || !std::filesystem::is_regular_file(settings.pid_file, unknown))
     return OkStatus();
   std::uint64_t pid = 0;
   std::ifstream(settings.pid_file) >> pid;

@@ -1,5 +1,6 @@
 // Decides where the database is. The option `dir` names the database itself. Redis's directive
-// `dir` names a working directory with other files, so the database gets a folder in it.
+// `dir` names a working directory with other files, so the database gets a folder in it. Servers
+// that share that directory differ in dbfilename, and have a folder each.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +34,7 @@ Result<std::string> ResolvedPath(const std::string& path);
 // of those that it would leave out. It does not read their data.
 Status CheckChoiceOfRedisFiles(service::Settings& settings);
 
-// Refuses a first start if the pid file names a Redis that runs in the directory to be loaded.
+// Refuses to load or to replace the files of a running Redis that the pid file names.
 Status CheckRedisHasStopped(const service::Settings& settings);
 
 }  // namespace beachdb::server
