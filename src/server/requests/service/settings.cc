@@ -179,12 +179,12 @@ constexpr Setting kSettings[] = {
          "unreachable. The log also takes at most a quarter of the spare disk space. Beyond "
          "either limit, the archive gets a gap and then a new base."),
     Text("redis-dir", "DIR", &Settings::redis_dir, kAtStart,
-         "Directory with the data files of a Redis that this server replaces. A server that "
-         "creates its database loads them first, and never changes them. The default is dir."),
+         "Directory with the data files of a Redis that this server replaces. A start loads "
+         "them if they are new, and a save replaces them. The default is dir."),
     Text("dbfilename", "NAME", &Settings::dbfilename, kAtStart,
          "Name of Redis's snapshot in redis-dir."),
     Choice("appendonly", "no|yes|auto", &Settings::appendonly, kAtStart,
-           "Selects the files in redis-dir that a new database loads: the append-only files with "
+           "Selects the files in redis-dir that a start loads: the append-only files with "
            "yes, the snapshot with no, and the only kind that exists with auto. Writes are durable "
            "with all three values."),
     Text("appendfilename", "NAME", &Settings::appendfilename, kAtStart,

@@ -128,7 +128,7 @@ constexpr DirectiveSpec kRows[] = {
     Honoured("stream-idmp-duration", kWord, "stream-idmp-duration"),
     Honoured("stream-idmp-maxsize", kWord, "stream-idmp-maxsize"),
     ForFirstLoad("appendonly", "yes",
-        "It only selects the files that a new database loads. Writes are always durable."),
+        "It selects the files that a start loads and a save replaces. Writes are always durable."),
     Honoured("dbfilename", kWord, "dbfilename"),
     Honoured("save", kWords, nullptr,
         "Writes `dbfilename` at these points, within a twentieth of the time, and at a graceful "
