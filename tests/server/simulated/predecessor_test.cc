@@ -367,6 +367,10 @@ TEST(PredecessorTest, AMissingOrIncompleteDatabaseIsOfferedItsSnapshot) {
   const std::function<void(Volume&)> kDamages[] = {
       [](Volume& volume) { volume.Remove("/redis/db"); },
       [](Volume& volume) { volume.Remove("/redis/db/CURRENT"); },
+      [](Volume& volume) {
+        volume.Remove("/redis/db/CURRENT");
+        volume.Remove("/redis/appendonlydir/appendonly.aof.1.base.rdb");
+      },
       [](Volume& volume) { volume.disk.SetContents("/redis/db/CURRENT", "torn"); },
       [](Volume& volume) { volume.Put("/redis/db/REDIS-POSITION", "999\n\n\n"); }};
   for (const bool appendonly : {false, true}) {

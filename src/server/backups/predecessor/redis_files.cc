@@ -139,6 +139,13 @@ Result<std::string> ReadManifest(FileSystem& fs, const service::Settings& settin
   return fs.ReadFile(path, kManifestBytesMax);
 }
 
+Result<bool> IsBlocked(FileSystem& fs, const service::Settings& settings,
+                       const RedisFolder& folder) {
+  if (folder.aof_folder.empty()) return false;
+  ASSIGN_OR_RETURN(const std::string text, ReadManifest(fs, settings, folder.aof_folder));
+  return text.starts_with(kBlockPrefix);
+}
+
 Result<std::vector<std::string>> PathsOfAof(FileSystem& fs, const service::Settings& settings,
                                             const RedisFolder& folder) {
   if (folder.aof_folder.empty()) return std::vector{folder.single_aof};
@@ -174,8 +181,15 @@ Result<RedisFiles> ChooseFiles(FileSystem& fs, const service::Settings& settings
         "--appendonly yes for the first and --appendonly no for the second",
         folder.aof(), folder.snapshot));
   }
-  ASSIGN_OR_RETURN(std::vector<std::string> paths, PathsOfAof(fs, settings, folder));
-  RedisFiles files{.is_append_only = true, .paths = std::move(paths)};
+  Result<std::vector<std::string>> paths = PathsOfAof(fs, settings, folder);
+  if (!paths.ok()) {
+    // A copy that was made during a save may lack the base, but it has a whole snapshot.
+    ASSIGN_OR_RETURN(const bool is_requested, fs.Exists(LoadRequestPath(settings)));
+    ASSIGN_OR_RETURN(const bool is_blocked, IsBlocked(fs, settings, folder));
+    if (has_snapshot && is_requested && is_blocked) return RedisFiles{.paths = {folder.snapshot}};
+    return paths.error();
+  }
+  RedisFiles files{.is_append_only = true, .paths = *std::move(paths)};
   if (has_snapshot)
     files.skipped.push_back({folder.snapshot, "appendonly is yes", "with --appendonly no"});
   if (!folder.single_aof.empty() && files.paths.front() != folder.single_aof) {

@@ -55,6 +55,9 @@ inline std::string ManifestName(const service::Settings& settings) {
 // Returns the manifest in `aof_folder`, or an empty string if there is none.
 Result<std::string> ReadManifest(FileSystem& fs, const service::Settings& settings,
                                  const std::string& aof_folder);
+// Returns whether the manifest starts with the sentence that makes Redis refuse it.
+Result<bool> IsBlocked(FileSystem& fs, const service::Settings& settings,
+                       const RedisFolder& folder);
 // Returns the append-only files in their order, or kInvalidArgument if the manifest is malformed
 // or a file is missing. REQUIRES: the folder has such files.
 Result<std::vector<std::string>> PathsOfAof(FileSystem& fs, const service::Settings& settings,

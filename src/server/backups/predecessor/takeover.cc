@@ -11,7 +11,6 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
-#include "predecessor/aof_manifest.h"
 #include "predecessor/earlier_database.h"
 #include "predecessor/fingerprint.h"
 #include "predecessor/load_steps.h"
@@ -105,7 +104,7 @@ class Takeover {
   Status Load(const RedisFiles& files, bool replaces) {
     if (!files.is_append_only && settings_.appendonly == service::kAppendOnlyYes)
       node_.logger.Warning(
-          "appendonly is yes, but there are no append-only files, so the server loads " +
+          "appendonly is yes, but there are no usable append-only files, so the server loads " +
           folder_.snapshot);
     for (const SkippedData& skipped : files.skipped) node_.logger.Warning(skipped.Describe());
     return steps_.Run(folder_, files, replaces, checks_.should_stop);
@@ -168,9 +167,9 @@ class Takeover {
       for (const SkippedData& skipped : files.skipped) node_.logger.Warning(skipped.Describe());
       return OkStatus();
     }
-    if (files.is_append_only && !folder_.aof_folder.empty()) {
-      ASSIGN_OR_RETURN(const std::string text, ReadManifest(fs_, settings_, folder_.aof_folder));
-      if (text.starts_with(kBlockPrefix))
+    if (files.is_append_only) {
+      ASSIGN_OR_RETURN(const bool is_blocked, IsBlocked(fs_, settings_, folder_));
+      if (is_blocked)
         return DatabaseIsMissing(JoinPath(folder_.aof_folder, ManifestName(settings_)));
     }
     return Load(files, /*replaces=*/false);
