@@ -58,6 +58,10 @@ void PopAtRandom(ShardedCluster& sim, Random& random) {
                                      1 + random.Uniform(4)));
     }
   }
+  // A worker of RQ has moved these jobs. One intermediate list has another job too.
+  worker.Ask("SELECT 2\nRPUSH rq:queue:a a b\nRPUSH rq:queue:b c\nRPUSH rq:queue:b:intermediate d");
+  for (const char* queue : {"rq:queue:a", "rq:queue:b"})
+    sim.Ask(0, fmt::format("SELECT 2\nLMOVE {0} {0}:intermediate LEFT RIGHT", queue));
   // These receipts fill more than one page, and their database has no key.
   worker.Ask("SELECT 3");
   for (const char letter : {'a', 'b', 'c', 'd'}) {
@@ -71,7 +75,9 @@ void ExpectSnapshotToEqualReturn(bool is_sharded) {
     SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
     ShardedCluster sim(*seed);
     Random random(*seed);
+    sim.settings.raft_log_size = 64u << 20;
     sim.settings.job_queues = "*q";
+    sim.settings.job_queues_hold = 600 * kSecond;
     sim.settings.job_queues_trust_close = 0;
     sim.settings.inline_elements = 4;
     sim.RunChecked([&] {
@@ -81,10 +87,8 @@ void ExpectSnapshotToEqualReturn(bool is_sharded) {
       ASSERT_TRUE(open.ok()) << open.error().ToString();
       ASSERT_EQ(sim.Ask(0, "SELECT 3\nDBSIZE"), "OK, 0") << "the jobs have returned too early";
 
-      // After a restart, all jobs return in one round, which keeps their order.
-      for (int i = 0; i < sim.size(); ++i) sim.Crash(i);
-      for (int i = 0; i < sim.size(); ++i) sim.Start(i);
-      sim.Pass(20'000);
+      // A new hold time restarts the ageing, so all jobs return in one round and keep their order.
+      EXPECT_EQ(sim.Ask(0, "CONFIG SET job-queues-hold 1s"), "OK");
       sim.WaitUntil("the jobs have returned",
                     [&] { return sim.Ask(0, "BEACH.STORED RECEIPTS") == "0"; });
       const Result<ExportedKeys> returned = ReadExportedKeys(RdbFileFrom(sim, 0));

@@ -5,10 +5,13 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "service/jobs/libraries.h"
 #include "types/receipt.h"
 
 namespace beachdb::rdb_keys {
 namespace {
+
+using JobNames = std::multiset<std::string, std::less<>>;
 
 // The contents of one queue together with the jobs of its receipts.
 class RefilledQueue {
@@ -19,8 +22,9 @@ class RefilledQueue {
     if (exists_) stored_ = *stored;
   }
 
-  // Takes the receipts that can return. `numbers` must be ascending.
-  Status AddReceipts(const std::vector<std::uint64_t>& numbers);
+  // Takes the receipts that can return. `numbers` must be ascending. Returns the jobs that a worker
+  // of RQ may have moved.
+  Result<JobNames> AddReceipts(const std::vector<std::uint64_t>& numbers);
   types::Contents contents() const {
     return {stored_.type, stored_.expires_at_ms, [this](const types::RowVisitor& visit) {
               return stored_.type == types::Type::kList ? VisitList(visit) : VisitMembers(visit);
@@ -46,7 +50,8 @@ class RefilledQueue {
   std::vector<std::uint64_t> right_, left_;
 };
 
-Status RefilledQueue::AddReceipts(const std::vector<std::uint64_t>& numbers) {
+Result<JobNames> RefilledQueue::AddReceipts(const std::vector<std::uint64_t>& numbers) {
+  JobNames moved;
   std::string bytes;
   for (auto number = numbers.rbegin(); number != numbers.rend(); ++number) {
     ASSIGN_OR_RETURN(const types::Receipt receipt, Read(*number, bytes));
@@ -57,8 +62,11 @@ Status RefilledQueue::AddReceipts(const std::vector<std::uint64_t>& numbers) {
     const bool is_right =
         receipt.type == types::Type::kList && receipt.end == types::ListEnd::kRight;
     (is_right ? right_ : left_).push_back(*number);
+    if (receipt.type == types::Type::kList && receipt.elements.size() == 1 &&
+        service::IsQueueOfRq(service::ClientKey(receipt.queue)))
+      moved.emplace(receipt.elements.front().name);
   }
-  return OkStatus();
+  return moved;
 }
 
 Result<bool> RefilledQueue::VisitElements(std::uint64_t number,
@@ -112,6 +120,20 @@ Status RefilledQueue::VisitMembers(const types::RowVisitor& visit) const {
   return OkStatus();
 }
 
+// Returns the list without one occurrence of each of the jobs.
+types::Contents WithoutJobs(const types::Contents& list, const JobNames& jobs) {
+  return {list.type, list.expires_at_ms,
+          [visit_all = list.visit, jobs](const types::RowVisitor& visit) {
+            JobNames left = jobs;
+            return visit_all([&](types::Row row) -> Result<bool> {
+              const auto job = left.find(row[0]);
+              if (job == left.end()) return visit(row);
+              left.erase(job);
+              return true;
+            });
+          }};
+}
+
 }  // namespace
 
 Status VisitReceipts(types::Records& records, const service::KeyRange& range,
@@ -161,7 +183,9 @@ OpenJobs OpenJobs::Take(const service::KeyRange& range) {
 Status OpenJobs::WriteFirst(const types::Contents* stored, const QueueWriter& write) {
   const auto first = numbers_.extract(numbers_.begin());
   RefilledQueue queue(read_, first.key(), stored);
-  RETURN_IF_ERROR(queue.AddReceipts(first.mapped()));
+  ASSIGN_OR_RETURN(JobNames moved, queue.AddReceipts(first.mapped()));
+  if (!moved.empty())
+    moved_[first.key() + std::string(service::kRqIntermediateSuffix)] = std::move(moved);
   return write(first.key(), queue.contents());
 }
 
@@ -169,13 +193,26 @@ Result<bool> OpenJobs::WriteUpTo(types::Records& records, const types::Record& s
                                  const QueueWriter& write) {
   while (!empty() && numbers_.begin()->first < stored.key)
     RETURN_IF_ERROR(WriteFirst(nullptr, write));
-  if (empty() || numbers_.begin()->first != stored.key) return false;
-  ASSIGN_OR_RETURN(const types::Contents contents, types::ContentsOf(records, stored));
+  const bool has_receipts = !empty() && numbers_.begin()->first == stored.key;
+  const auto moved = moved_.find(stored.key);
+  if (!has_receipts && moved == moved_.end()) return false;
+  ASSIGN_OR_RETURN(types::Contents contents, types::ContentsOf(records, stored));
   if (contents.type < types::Type::kList || contents.type > types::Type::kSortedSet) {
-    numbers_.erase(numbers_.begin());
+    if (has_receipts) numbers_.erase(numbers_.begin());
     return false;
   }
-  RETURN_IF_ERROR(WriteFirst(&contents, write));
+  if (moved != moved_.end() && contents.type == types::Type::kList)
+    contents = WithoutJobs(contents, moved->second);
+  if (has_receipts) {
+    RETURN_IF_ERROR(WriteFirst(&contents, write));
+    return true;
+  }
+  bool has_rows = false;
+  RETURN_IF_ERROR(contents.visit([&has_rows](types::Row /*row*/) -> Result<bool> {
+    has_rows = true;
+    return false;
+  }));
+  if (has_rows) RETURN_IF_ERROR(write(stored.key, contents));
   return true;
 }
 

@@ -1,6 +1,7 @@
 // Puts the jobs of open receipts back into their queues while keys are written to a file, which
 // cannot hold receipts. The result is that of BEACH.RETURN, except that a missing queue gets the
-// latest expiry time of its receipts. In both cases, a key of another type receives no jobs.
+// latest expiry time of its receipts. In both cases, a key of another type receives no jobs, and a
+// job of RQ leaves the intermediate list to which its worker has moved it.
 //
 // The object keeps the numbers of the receipts, and reads one receipt at a time. While it writes a
 // set or a sorted set, it also keeps the members of that queue's receipts.
@@ -11,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -60,6 +62,8 @@ class OpenJobs {
 
   ReceiptReader read_;
   std::map<std::string, std::vector<std::uint64_t>, std::less<>> numbers_;  // by queue
+  // The returned jobs of RQ, by the key of the intermediate list that may have them.
+  std::map<std::string, std::multiset<std::string, std::less<>>, std::less<>> moved_;
 };
 
 }  // namespace beachdb::rdb_keys
