@@ -180,6 +180,7 @@ TEST(ShardOperatorTest, PagesOfAnySizeListEachReceiptOnce) {
   for (CampaignSeeds seeds(2); const auto seed = seeds.Next();) {
     SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
     ShardedCluster sim(*seed);
+    sim.settings.raft_log_size = 64u << 20;  // The large jobs must not leave a follower behind.
     sim.settings.job_queues = "*q";
     sim.settings.job_queues_hold = 600 * kSecond;
     sim.settings.job_queues_trust_close = 0;
