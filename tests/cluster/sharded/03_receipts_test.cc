@@ -54,15 +54,6 @@ class ReceiptCluster : public ShardedCluster {
     };
     WaitFor(job + " has returned", obstacle, (2 * kHoldMs + 5000) * kMillisecond);
   }
-  // Waits until the election at the start is forgotten, and shows that a close confirms.
-  void AwaitTrustInCloses(int i) {
-    Pass(kHoldMs);
-    {
-      RespClient worker = Connect(i);
-      ledger->AllowConfirmation(TakeJob(worker, queue));
-    }
-    AwaitConfirmed(1);
-  }
 
   const ShardNumber shard;
   const std::string queue = KeyIn(shard, "work:list");
@@ -89,6 +80,7 @@ void RunReceiptScenario(ShardNumber shard) {
 // ---- no job returns -----------------------------------------------------------------------------
 
 RECEIPT_TEST(NoJobReturnsInARollingRestart) {
+  settings.job_queues = service::Settings().job_queues;
   settings.job_queues_hold = service::Settings().job_queues_hold;
   FormNodes();
   Random random(world.Seed());
@@ -255,31 +247,29 @@ RECEIPT_TEST(TheJobOfAWorkerThatIsCutOffReturnsAndALateConfirmationLeavesItAlone
   EXPECT_EQ(ledger->FindOpenJob(), job);
 }
 
-RECEIPT_TEST(ACloseIsIgnoredAfterAnElection) {
+// Celery closes its connection as soon as it has failed to record the task, and so does a proxy
+// that has dropped the reply. The new leader knows the receipts only from the database.
+RECEIPT_TEST(OnlyItsRecordEndsTheReceiptOfATaskAlsoAfterAnElection) {
+  settings.job_queues = service::Settings().job_queues;
   FormWithLedger();
   const int i = Forwarder();
-  const int leader = LeaderOf(shard);
-  AwaitTrustInCloses(i);
-  auto worker = std::make_unique<RespClient>(Connect(i));
-  const std::string job = TakeJob(*worker, queue);
-  Crash(leader);
-  worker.reset();
-  Start(leader);
-  ExpectReturn(job, queue);
-}
-
-// Celery closes its connection as soon as it has failed to record the job on the lost node.
-RECEIPT_TEST(ACloseIsIgnoredAfterTheLossOfAMember) {
-  FormWithLedger();
-  const int leader = LeaderOf(shard);
-  const std::uint64_t term = StatusOf(leader, shard).term;
-  AwaitTrustInCloses(leader);
-  auto worker = std::make_unique<RespClient>(Connect(leader));
-  const std::string job = TakeJob(*worker, queue);
-  Crash(Forwarder());
-  worker.reset();
-  ExpectReturn(job, queue);
-  EXPECT_EQ(StatusOf(leader, shard).term, term);
+  const auto take_task = [&](const std::string& job) {
+    const std::string task = R"({"task":"t","delivery_info":{},"delivery_tag":")" + job + "\"}";
+    RespClient worker = Connect(i);
+    EXPECT_EQ(worker.AskWords({"LPUSH", queue, task}), "1");
+    EXPECT_THAT(worker.Ask("BRPOP " + queue + " 1"), HasSubstr(job));
+  };
+  const std::string dropped = ledger->NewJob(), started = ledger->NewJob();
+  take_task(dropped);
+  take_task(started);
+  Pass(1500);
+  Crash(LeaderOf(shard));
+  const std::string record =
+      fmt::format("HSET {} {} {}", KeyIn(shard, "unacked"), started, ledger->NewRecordOf(started));
+  WaitUntil("the task is recorded", [&] { return Ask(i, record) == "1"; });
+  WaitUntil("the other task has returned", [this] { return ledger->returned() == 1; });
+  EXPECT_EQ(ledger->confirmed(), 1u);
+  EXPECT_EQ(JobLedger::JobsIn(Ask(i, "LRANGE " + queue + " 0 -1")), std::vector{dropped});
 }
 
 // redis-py closes a connection right after a pop if its node is no longer the master.
@@ -310,8 +300,6 @@ RECEIPT_TEST(ReceiptsSurviveASplitAndAMove) {
     dropped.emplace_back(TakeJob(doomed.emplace_back(host, Port(0)), key), key);
   }
   host.SetState(SimLan::HostState::kPoweredOff);
-  // The tickets keep the long hold time, so only QUIT confirms. The new leaders use the short one.
-  EXPECT_EQ(Ask(0, fmt::format("CONFIG SET job-queues-hold {}s", kHoldMs / 1000)), "OK");
   if (shard == kRootShard) {
     Shard();
   } else {
@@ -322,6 +310,7 @@ RECEIPT_TEST(ReceiptsSurviveASplitAndAMove) {
   EXPECT_EQ(ledger->confirmed() + ledger->returned(), 0u);
   for (RespClient& worker : healthy) EXPECT_EQ(worker.Ask("QUIT"), "OK");
   AwaitConfirmed(2);
+  EXPECT_EQ(Ask(0, fmt::format("CONFIG SET job-queues-hold {}s", kHoldMs / 1000)), "OK");
   WaitUntil("the other jobs have returned", [this] { return ledger->returned() == 2; });
   Pass(2000);
   for (const auto& [job, key] : dropped) ExpectReturn(job, key);

@@ -15,7 +15,8 @@ namespace beachdb::cluster_test {
 namespace {
 
 bool IsJobQueue(std::string_view key) {
-  return service::IsClientKey(key) && key.find("work:") != std::string_view::npos;
+  return service::IsClientKey(key) && key.find("work:") != std::string_view::npos &&
+         !key.ends_with(":intermediate");
 }
 
 bool OwnsQueue(ShardNumber shard, std::string_view queue) {
@@ -24,18 +25,24 @@ bool OwnsQueue(ShardNumber shard, std::string_view queue) {
 
 }  // namespace
 
+std::vector<std::string> NamesIn(std::string_view bytes, std::string_view prefix) {
+  std::vector<std::string> names;
+  for (std::size_t at = bytes.find(prefix); at != std::string_view::npos;
+       at = bytes.find(prefix, at + 1))
+    names.emplace_back(bytes.substr(at, bytes.find('>', at) + 1 - at));
+  return names;
+}
+
 JobLedger::JobLedger(SimCluster& cluster, GroundTruth& truth) : cluster_(cluster), truth_(truth) {
   cluster_.on_commit = [this](ShardNumber shard, const cluster::LogEntry& entry) {
     OnCommit(shard, entry);
   };
 }
 
-std::vector<std::string> JobLedger::JobsIn(std::string_view bytes) {
-  std::vector<std::string> jobs;
-  for (std::size_t at = bytes.find("<job"); at != std::string_view::npos;
-       at = bytes.find("<job", at + 1))
-    jobs.emplace_back(bytes.substr(at, bytes.find('>', at) + 1 - at));
-  return jobs;
+std::string JobLedger::NewRecordOf(const std::string& job) {
+  std::string name = fmt::format("<record{}>", ++last_record_);
+  pending_records_[name] = job;
+  return name;
 }
 
 std::string JobLedger::FindBacklog() const {
@@ -52,7 +59,8 @@ void JobLedger::OnCommit(ShardNumber shard, const cluster::LogEntry& entry) {
   const bool concerns_jobs = !data->batch.empty() && Apply(data->batch, records_[shard]);
   if (const auto& seal = data->seal)
     records_[seal->lower] = records_[seal->upper] = records_[shard];
-  if (!concerns_jobs) return;
+  const Places recorded = TakeRecords(data->batch);
+  if (!concerns_jobs && recorded.empty()) return;
 
   Places found;
   const Status decoded = FindPlaces(shard, found);
@@ -63,6 +71,24 @@ void JobLedger::OnCommit(ShardNumber shard, const cluster::LogEntry& entry) {
   for (const auto& [job, place] : Places(places_)) {
     if (!found.contains(job) && OwnsQueue(shard, place.queue)) OnGone(job, place);
   }
+  for (const auto& [job, before] : recorded) {
+    if (before.receipt != 0 && found.contains(job) && found[job] == before)
+      truth_.Report("job_record_ignored", StoryOf(job));
+  }
+}
+
+JobLedger::Places JobLedger::TakeRecords(std::string_view batch) {
+  Places places;
+  for (const std::string& name : NamesIn(batch, "<record")) {
+    const auto record = pending_records_.extract(name);
+    if (record.empty()) continue;
+    const std::string& job = record.mapped();
+    Job& state = jobs_[job];
+    state.story += fmt::format(", recorded at {} ms", cluster_.NowMs());
+    state.is_recorded = state.may_be_confirmed = true;
+    if (places_.contains(job)) places[job] = places_[job];
+  }
+  return places;
 }
 
 bool JobLedger::Apply(std::string_view batch, Records& records) {

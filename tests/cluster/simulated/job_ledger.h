@@ -5,6 +5,7 @@
 //   job_without_receipt   A job leaves its queue only for a receipt.
 //   job_confirmed_early   A job leaves its receipt only for its queue, unless the test has allowed
 //                         its confirmation since it last returned.
+//   job_record_ignored    The entry that stores a job's record also ends its receipt.
 //
 // The ledger copies the records of the queues and receipts from the log, and searches their bytes
 // for the names of jobs. It therefore depends neither on the commands nor on the nodes' counters.
@@ -23,6 +24,9 @@
 
 namespace beachdb::cluster_test {
 
+// Returns the names in `bytes` that start with `prefix`, such as "<job", and end with '>'.
+std::vector<std::string> NamesIn(std::string_view bytes, std::string_view prefix);
+
 class JobLedger {
  public:
   static constexpr const char* kQueues = "*work:*";  // the value for the option job-queues
@@ -34,7 +38,10 @@ class JobLedger {
 
   // Returns the name of a new job, such as "<job7>".
   std::string NewJob() { return "<job" + std::to_string(++last_job_) + ">"; }
-  static std::vector<std::string> JobsIn(std::string_view bytes);
+  static std::vector<std::string> JobsIn(std::string_view bytes) { return NamesIn(bytes, "<job"); }
+  // Returns a name that one attempt to write the library's record of the job must contain.
+  std::string NewRecordOf(const std::string& job);
+  bool IsRecorded(const std::string& job) { return jobs_[job].is_recorded; }
   void AllowConfirmation(const std::string& job) { jobs_[job].may_be_confirmed = true; }
 
   // Returns a queue that holds a job, or an empty string.
@@ -57,6 +64,7 @@ class JobLedger {
   using Places = std::map<std::string, Place>;  // by job
   struct Job {
     bool may_be_confirmed = false;
+    bool is_recorded = false;
     bool is_gone = false;
     std::string story;  // lists the job's places for a finding
   };
@@ -64,6 +72,8 @@ class JobLedger {
   void OnCommit(ShardNumber shard, const cluster::LogEntry& entry);
   // Applies the part of a batch that concerns jobs, and returns whether there is such a part.
   static bool Apply(std::string_view batch, Records& records);
+  // Returns the places that the jobs had before the batch, if it stores their records.
+  Places TakeRecords(std::string_view batch);
   Status FindPlaces(ShardNumber shard, Places& places);
   void OnMoved(const std::string& job, const Place& to);
   void OnGone(const std::string& job, const Place& from);
@@ -73,7 +83,9 @@ class JobLedger {
   std::map<ShardNumber, Records> records_;
   Places places_;
   std::map<std::string, Job> jobs_;
+  std::map<std::string, std::string> pending_records_;  // the job, by the name of its record
   std::uint64_t last_job_ = 0;
+  std::uint64_t last_record_ = 0;
   std::uint64_t confirmed_ = 0;
   std::uint64_t returned_ = 0;
 };

@@ -1,7 +1,7 @@
 #include "tests/cluster/simulated/job_oracle.h"
 
-#include <iterator>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include <fmt/format.h>
@@ -16,7 +16,6 @@ constexpr std::uint64_t kJobHoldMs = 4000;
 
 void JobOracle::DrawOptions(const RunContext& run) {
   service::Settings& settings = run.cluster.settings;
-  settings.job_queues = JobLedger::kQueues;
   settings.job_queues_hold = kJobHoldMs * kMillisecond;
   settings.job_queues_trust_close = run.random.Uniform(2);
 }
@@ -26,11 +25,16 @@ JobOracle::JobOracle(const RunContext& run, std::vector<std::string> tags, Tempe
       tags_(std::move(tags)),
       temper_(temper),
       ledger_(run.cluster, run.truth),
-      producer_(run) {
+      producer_(run),
+      plain_pops_(
+          run, tags_.back(),
+          temper == Temper::kSteady ? PlainPops::Failures::kNone : PlainPops::Failures::kAny) {
   using enum Style;
-  Repeat(120, [this] { Produce(); });
-  for (const Style style :
-       {kRecordsHere, kRecordsHere, kRecordsElsewhere, kRecordsElsewhere, kSchedules}) {
+  Repeat(100, [this] { Produce(); });
+  Repeat(400, [this] { plain_pops_.Push(); });
+  Repeat(200, [this] { plain_pops_.TakeMessage(); });
+  Repeat(200, [this] { plain_pops_.TakeToken(); });
+  for (const Style style : {kSidekiq, kSidekiq, kSchedules, kResque, kCelery, kRq}) {
     SimLan::Host& host = cluster.lan.AddHost(cluster.world.clock());
     if (random.OneIn(2)) host.SetDelay(Between(1, 20) * kMillisecond);
     Repeat(150, [this, &worker = workers_.emplace_back(Worker{style, host})] { Work(worker); });
@@ -44,7 +48,17 @@ JobOracle::~JobOracle() {
 
 // ---- requests -----------------------------------------------------------------------------------
 
-std::string JobOracle::DrawTake(Style style) const {
+std::string JobOracle::ElementOf(Style style, const std::string& job) {
+  if (style == Style::kRq) return job;
+  if (style == Style::kResque) return fmt::format(R"({{"class":"Send","args":["{}"]}})", job);
+  if (style != Style::kCelery)
+    return fmt::format(R"({{"class":"Send","args":[],"jid":"{}"}})", job);
+  return fmt::format(
+      R"({{"headers":{{"task":"send"}},"properties":{{"delivery_info":{{}},"delivery_tag":"{}"}}}})",
+      job);
+}
+
+std::string JobOracle::DrawTake(const Worker& worker) const {
   // These scripts work like the schedulers of Sidekiq and of Huey.
   constexpr const char* kSchedulers[] = {
       "EVAL \"local job = redis.call('ZRANGE', KEYS[1], 0, 0)[1] "
@@ -62,10 +76,16 @@ std::string JobOracle::DrawTake(Style style) const {
                                    "SPOP {}work:set 2",
                                    "BZPOPMAX {}work:zset 0.1",
                                    kBatch};
-  const char* const take = style == Style::kSchedules
-                               ? kSchedulers[random.Uniform(std::size(kSchedulers))]
-                               : kPops[random.Uniform(std::size(kPops))];
-  return fmt::format(fmt::runtime(take), DrawTag());
+  constexpr const char* kPopsOfRq[] = {
+      "BLPOP {0}rq:queue:work:empty {0}rq:queue:work:list 0.5",
+      "BLMOVE {0}rq:queue:work:list {0}rq:queue:work:list:intermediate LEFT RIGHT 0.5"};
+  const auto draw = [&](std::span<const char* const> takes) {
+    return fmt::format(fmt::runtime(takes[random.Uniform(takes.size())]), worker.tag);
+  };
+  if (worker.style == Style::kResque) return "LPOP " + worker.tag + "resque:queue:work:list";
+  if (worker.style == Style::kCelery) return "BRPOP " + worker.tag + "work:celery:list 0.5";
+  if (worker.style == Style::kRq) return draw(kPopsOfRq);
+  return worker.style == Style::kSchedules ? draw(kSchedulers) : draw(kPops);
 }
 
 // The timeout exceeds the second after which a node knows that it keeps a client waiting.
@@ -75,12 +95,21 @@ RespClient JobOracle::Open(SimLan::Host& host, int node) const {
 }
 
 void JobOracle::Produce() {
+  using enum Style;
+  constexpr std::pair<Style, const char*> kPushes[] = {
+      {kSidekiq, "LPUSH {0}work:list '{1}'"},
+      {kSidekiq, "LPUSH {0}work:list '{1}'"},
+      {kSidekiq, "SADD {0}work:set '{1}'"},
+      {kSidekiq, "ZADD {0}work:zset {2} '{1}'"},
+      {kSidekiq, "ZADD {0}work:zset {2} '{1}'"},
+      {kResque, "RPUSH {0}resque:queue:work:list '{1}'"},
+      {kCelery, "LPUSH {0}work:celery:list '{1}'"},
+      {kRq, "RPUSH {0}rq:queue:work:list '{1}'"}};
   const std::string job = ledger_.NewJob();
   const std::string& prefix = DrawTag();
-  const std::uint64_t choice = random.Uniform(8);
-  std::string push = fmt::format("LPUSH {}work:list {}", prefix, job);
-  if (choice == 0) push = fmt::format("SADD {}work:set {}", prefix, job);
-  if (choice > 4) push = fmt::format("ZADD {}work:zset {} {}", prefix, random.Uniform(10), job);
+  const auto [style, format] = kPushes[random.Uniform(std::size(kPushes))];
+  const std::string push =
+      fmt::format(fmt::runtime(format), prefix, ElementOf(style, job), random.Uniform(10));
   if (!IsFailedReply(producer_.Ask(push))) acknowledged_.insert(job);
 }
 
@@ -92,7 +121,8 @@ void JobOracle::Work(Worker& worker) {
     worker.client = std::make_unique<RespClient>(Open(worker.host, worker.node));
     if (!worker.client->connected()) return worker.client.reset();
   }
-  const std::string take = DrawTake(worker.style);
+  worker.tag = DrawTag();
+  const std::string take = DrawTake(worker);
   if (Strikes(10)) return MissReply(worker, take);
   const std::string reply = worker.client->Ask(take);
   if (IsFailedReply(reply)) return worker.client.reset();
@@ -133,24 +163,42 @@ void JobOracle::Process(Worker& worker, const Jobs& jobs) {
   if (!IsFailedReply(reply)) return Release(jobs, "finished_jobs");
   ++counts["failed_records"];
   cluster.Note(fmt::format("worker: dropping {} after {}", jobs.front(), reply));
-  if (worker.style == Style::kRecordsElsewhere) return Die(worker, Death::kClose, jobs);
+  if (OnlyRecordConfirms(worker.style)) return Die(worker, Death::kClose, jobs);
   // The node has seen this failure, so even a clean close or the next pop must not confirm.
   if (!reply.starts_with('-') || random.OneIn(2)) return worker.client.reset();
-  if (worker.style == Style::kRecordsHere && reply.find("TRYAGAIN no space") != std::string::npos)
+  if (worker.style != Style::kSchedules && reply.find("TRYAGAIN no space") != std::string::npos)
     Release(jobs, "excused_jobs");
 }
 
 std::string JobOracle::Record(Worker& worker, const Jobs& jobs) {
   if (worker.style == Style::kSchedules) {
     std::string push = fmt::format("LPUSH {}work:list", DrawTag());
-    for (std::size_t i = 0; i < jobs.size(); ++i) push += " " + ledger_.NewJob();
+    for (std::size_t i = 0; i < jobs.size(); ++i)
+      push += " '" + ElementOf(Style::kSidekiq, ledger_.NewJob()) + "'";
     std::string reply = worker.client->Ask(push);
     for (const std::string& job : JobLedger::JobsIn(IsFailedReply(reply) ? "" : push))
       acknowledged_.insert(job);
     return reply;
   }
-  const std::string record = fmt::format("SET {}started {}", DrawTag(), jobs.front());
-  if (worker.style == Style::kRecordsHere) return worker.client->Ask(record);
+  const std::string& job = jobs.front();
+  // Sidekiq has no record, so this write stands for the job's work.
+  if (worker.style == Style::kSidekiq)
+    return worker.client->Ask("SET " + DrawTag() + "started " + job);
+  const std::string name = ledger_.NewRecordOf(job);
+  if (worker.style == Style::kCelery)
+    return RecordElsewhere(worker, fmt::format("HSET {}unacked {} {}", worker.tag, job, name));
+  if (worker.style == Style::kResque) {
+    return worker.client->Ask(
+        fmt::format(R"(SET {}resque:worker:w '{{"queue":"{}","payload":{}}}')", worker.tag, name,
+                    ElementOf(Style::kResque, job)));
+  }
+  return AskUntilFailure(*worker.client,
+                         fmt::format("MULTI\nZADD {0}rq:wip:w 1 {1}:{2}\n"
+                                     "LREM {0}rq:queue:work:list:intermediate 1 {1}\nEXEC",
+                                     worker.tag, job, name));
+}
+
+std::string JobOracle::RecordElsewhere(const Worker& worker, const std::string& record) const {
   std::string reply = Open(worker.host, (worker.node + 1) % cluster.size()).Ask(record);
   if (temper_ == Temper::kFragile || !IsFailedReply(reply)) return reply;
   return Open(worker.host, (worker.node + 2) % cluster.size()).Ask(record);
@@ -161,7 +209,8 @@ void JobOracle::Die(Worker& worker, Death death, const Jobs& dropped) {
   cluster.Note(fmt::format("worker: a {} ends a connection to node {}",
                            kNames[static_cast<int>(death)], worker.node));
   const bool is_clean = death == Death::kClose || death == Death::kShutdown;
-  if (is_clean && cluster.settings.job_queues_trust_close != 0) Release(dropped, "excused_jobs");
+  if (is_clean && cluster.settings.job_queues_trust_close != 0 && !OnlyRecordConfirms(worker.style))
+    Release(dropped, "excused_jobs");
   if (death == Death::kReset)
     cluster.lan.Reset(worker.host, cluster.machine(worker.node).network());
   if (death == Death::kPowerCut) {
@@ -212,8 +261,15 @@ void JobOracle::Finish() {
   }
   workers_.clear();
   Drain();
+  plain_pops_.Finish();
+  for (const std::string& prefix : tags_) {
+    const std::string moved =
+        producer_.Ask("LRANGE " + prefix + "rq:queue:work:list:intermediate 0 -1");
+    if (!JobLedger::JobsIn(moved).empty()) truth.Report("job_stuck", "RQ would fail " + moved);
+  }
   for (const std::string& job : acknowledged_) {
-    if (!released_.contains(job)) truth.Report("job_lost", ledger_.StoryOf(job));
+    if (!released_.contains(job) && !ledger_.IsRecorded(job))
+      truth.Report("job_lost", ledger_.StoryOf(job));
   }
   EXPECT_GT(ledger_.confirmed(), 0u) << "the ledger has seen no receipt";
   counts["confirmed_jobs"] += ledger_.confirmed();

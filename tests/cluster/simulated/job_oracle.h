@@ -1,12 +1,13 @@
-// Runs producers, schedulers and workers on queues with receipts. Besides the rules of
-// job_ledger.h, it checks these:
+// Runs producers, schedulers and workers whose jobs look like those of the real libraries, beside
+// the clients of plain_pops.h. Besides the rules of that file and of job_ledger.h, it checks these:
 //
 //   job_lost    A worker has finished each job whose push was acknowledged.
-//   job_stuck   After the last fault, each receipt is confirmed or returns within a minute.
+//   job_stuck   After the last fault, each receipt is confirmed or returns within a minute, and no
+//               job stays in RQ's intermediate list.
 //
-// A worker finishes a job by recording it, either on the same connection or, like Celery, on
-// another node. A scheduler finishes it by pushing a new job. Both drop the job if that fails. The
-// oracle accepts only two kinds of loss: the worker closes a healthy connection cleanly while
+// A worker finishes a job by recording it, which Celery does on another node. A scheduler finishes
+// it by pushing a new job. Both drop the job if that fails. The oracle accepts only two kinds of
+// loss, and neither for Celery or RQ: the worker closes a healthy connection cleanly while
 // job-queues-trust-close is on, or it carries on after its record was refused for lack of space.
 #pragma once
 
@@ -19,6 +20,7 @@
 
 #include "tests/cluster/simulated/job_ledger.h"
 #include "tests/cluster/simulated/oracle.h"
+#include "tests/cluster/simulated/plain_pops.h"
 
 namespace beachdb::cluster_test {
 
@@ -31,10 +33,10 @@ class JobOracle final : public Oracle {
   // With the options of DrawOptions, the first jobs return this long after the oracle's start.
   static constexpr std::uint64_t kFirstReturnMs = 8000;
 
-  // Turns job-queues on, with a short hold time. REQUIRES: the cluster has no nodes yet.
+  // Sets a short hold time, and no job-queues. REQUIRES: the cluster has no nodes yet.
   static void DrawOptions(const RunContext& run);
 
-  // Each of the hash tags gets a list, a set and a sorted set. REQUIRES: the cluster is formed.
+  // Each of the hash tags gets the queues of all libraries. REQUIRES: the cluster is formed.
   explicit JobOracle(const RunContext& run, std::vector<std::string> tags = {""},
                      Temper temper = Temper::kFragile);
   ~JobOracle() override;
@@ -45,13 +47,14 @@ class JobOracle final : public Oracle {
 
  private:
   using Jobs = std::vector<std::string>;
-  enum class Style : std::uint8_t { kRecordsHere, kRecordsElsewhere, kSchedules };
+  enum class Style : std::uint8_t { kSidekiq, kSchedules, kResque, kCelery, kRq };
   enum class Death : std::uint8_t { kReset, kPowerCut, kClose, kShutdown };
   // Each worker has a host of its own, so that its network can fail alone.
   struct Worker {
     Style style;
     SimLan::Host& host;
     int node = 0;
+    std::string tag = {};  // of the latest pop
     std::unique_ptr<RespClient> client = {};
   };
 
@@ -59,7 +62,10 @@ class JobOracle final : public Oracle {
     return temper_ == Temper::kFragile && random.OneIn(one_in);
   }
   const std::string& DrawTag() const { return tags_[random.Uniform(tags_.size())]; }
-  std::string DrawTake(Style style) const;
+  // Returns the element that stands for the job in the library's queue.
+  static std::string ElementOf(Style style, const std::string& job);
+  static bool OnlyRecordConfirms(Style style) { return style >= Style::kCelery; }
+  std::string DrawTake(const Worker& worker) const;
   RespClient Open(SimLan::Host& host, int node) const;
 
   void Produce();
@@ -69,6 +75,7 @@ class JobOracle final : public Oracle {
   void Process(Worker& worker, const Jobs& jobs);
   // Returns the reply to the write that finishes the jobs.
   std::string Record(Worker& worker, const Jobs& jobs);
+  std::string RecordElsewhere(const Worker& worker, const std::string& record) const;
   // Ends the worker's connection, and drops the jobs that it has read.
   void Die(Worker& worker, Death death, const Jobs& dropped = {});
   // Notes that the jobs are finished, or that the promise does not cover their loss.
@@ -79,6 +86,7 @@ class JobOracle final : public Oracle {
   const Temper temper_;
   JobLedger ledger_;
   RoamingClient producer_;
+  PlainPops plain_pops_;
   std::deque<Worker> workers_;
   std::set<std::string> acknowledged_;
   std::set<std::string> released_;
