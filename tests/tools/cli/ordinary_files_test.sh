@@ -27,9 +27,9 @@ doubted "TSV that may be text or binary" "not UTF-8*--encoding" 'a=\\xff b=2' a.
 check "but its export loads" 'loaded 2 records*' beach --db copy load <(beach --db db export --format tsv) --format tsv
 check "an old export of binary data" '*note: a.tsv:1: *binary*=1 b=\\xff' load a.tsv 'a\x00\x01\t1\nb\t\xff\n'
 printf 'a\t1\nb\t\x01\nc\n' > old.tsv
-beach --db resumed load old.tsv --resume 2> /dev/null
+check "one with a mistake" "*2 records before it committed*<exit 2>" beach --db resumed load old.tsv --resume
 printf 'a\t1\nb\t\x01\nc\t\xff\n' > old.tsv
-check "also if its load is resumed" '*loaded 1 record*' beach --db resumed load old.tsv --resume
+check "is still binary when its load resumes" '*loaded 1 record*' beach --db resumed load old.tsv --resume
 check "one of a server's other database" '*binary*=1' load a.tsv '\xff\xffd\\ta\t1\n'
 doubted "text with its control characters" "not UTF-8" "b=2" a.tsv 'a\t\v\f\x1a\x1b\xfc\nb\t2\n'
 doubted "a stray control character in a file of Windows" "not UTF-8" "b=2" a.tsv 'a\t\x02\xfc\r\nb\t2\r\n'
