@@ -95,8 +95,10 @@ void Connection::Receive() {
     shaking_hands_ = false;
     session_.SetCertifiedName(stream_->certified_name());
   }
-  if (*got > 0 && unparsed() == 0 && is_idle())
+  if (*got > 0 && unparsed() == 0 && is_idle()) {
     dispatcher_.NoteSilence(loop_.now - std::max(received_at_, sent_at_));
+    is_pipelined_ = false;
+  }
   if (*got > 0) received_at_ = loop_.now;
   if (*got == 0 || phase_ != Phase::kOpen) return;
   receiving_.Moved(*got);
@@ -175,6 +177,7 @@ bool Connection::FillPipeline() {
       if (holds_pop_) CloseIfHeldPopIsDue();
       if (holds_pop_ || !session_.Admit(loop_.request, *pipeline_)) break;
       ++requests_of_input_;
+      is_pipelined_ = true;
     }
     parsed_ += *size;
     needs_input_ = *size == 0 || unparsed() == 0;
@@ -313,7 +316,7 @@ bool Connection::NoteRequestOfWorker() {
   // A stop must not hold another request of a worker, which may need it to start its job.
   bool holds = loop_.holds_pops && (asks_for_job || (pops && !has_receipts()));
   // The hold ends with a close, after which a client sends the writes of its pipeline again.
-  if (requests_of_input_ > 0 && !dispatcher_.may_repeat_writes()) holds = false;
+  if (is_pipelined_ && !dispatcher_.may_repeat_writes()) holds = false;
   // A client that never lets its requests confirm must not fill the memory with tickets.
   if (has_receipts() && !input_ended_ && (pops || spec->has(service::kScripting)))
     holds = holds || receipts_->memory_usage() > Window();

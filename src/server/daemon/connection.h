@@ -221,6 +221,8 @@ class Connection {
   bool input_ended_ = false;  // true if the client will send nothing more
   bool peer_lost_ = false;
   bool paused_ = false;
+  // True if the next request has begun to arrive before the client had all earlier replies.
+  bool is_pipelined_ = false;
   bool holds_pop_ = false;  // true if the next request would take jobs, and is held back
   net::Interest interest_;
   std::uint64_t held_pop_ends_at_ = service::kForever;

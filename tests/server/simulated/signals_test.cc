@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/random.h"
 #include "service/jobs/repeats.h"
 #include "service/write/low_space.h"
 #include "tests/server/simulated/receipt_steps.h"
@@ -40,7 +41,15 @@ std::string AskWithUnknownOutcome(SimServer& sim, const std::string& lines) {
 
 // Makes the server refuse the pushes to job queues, and accept all other writes.
 void RefusePushes(SimServer& sim) {
-  sim.fs.LimitSpace(service::LowSpaceMark(sim.settings) * 19 / 10);
+  // Without an option, the data must also be larger than the free space.
+  sim.settings.raft_log_size = 0;
+  const std::uint64_t mark = service::LowSpaceMark(sim.settings);
+  Random random(1);
+  std::string incompressible(2 * mark, '\0');
+  for (char& byte : incompressible) byte = static_cast<char>(random.Uniform(256));
+  ASSERT_TRUE(sim.db().Put("filler", incompressible).ok());
+  ASSERT_TRUE(sim.db().Flush().ok());
+  sim.fs.LimitSpace(mark * 19 / 10);
   sim.Pass(200);
 }
 
@@ -49,7 +58,7 @@ void RefusePushes(SimServer& sim) {
 bool GetsSignal(SimServer& sim, std::string_view lines, std::size_t split) {
   RespClient client = sim.Connect();
   client.SendBytes(lines.substr(0, split));
-  sim.Pass(1000);
+  sim.Pass(200);
   client.SendBytes(lines.substr(split));
   sim.Pass(50);
   for (auto left = std::ranges::count(lines, '\n'); left > 0; --left) {
@@ -113,8 +122,7 @@ SIM_TEST(SignalsTest, AWorkerGetsSignalsBeforeItsFirstJob) {
     EXPECT_THAT(AskTooLate(*this, worker, "GET a"), StartsWith("-LOADING TRYAGAIN")) << first;
   }
   RespClient refused_at_once = Connect();
-  EXPECT_THAT(AskTooLate(*this, refused_at_once, "MULTI\nLLEN celery\nEXEC"),
-              HasSubstr("-LOADING"));
+  EXPECT_THAT(AskTooLate(*this, refused_at_once, "LLEN celery"), StartsWith("-LOADING"));
 }
 
 SIM_TEST(SignalsTest, OnlyReadsPopsOfJobsAndTheRecordsOfLibrariesAreSafeToRepeat) {
