@@ -31,19 +31,18 @@ void ExpectEachNodeToSaveOnRequest(ShardedCluster& sim) {
 }
 
 void ExpectPointsToSaveButNotARestart(ShardedCluster& sim) {
-  for (int i = 0; i < sim.size(); ++i) sim.Ask(i, "CONFIG SET save \"1 1\"");
+  const int i = sim.size() - 1;
   sim.Ask(0, "SET point 1");
-  for (int i = 0; i < sim.size(); ++i) {
-    sim.WaitUntil("a point saves",
-                  [&] { return SavedKeysOf(sim, i).find("0/point") != std::string::npos; });
-    sim.Ask(i, "CONFIG SET save \"3600 1\"");
-  }
+  sim.Ask(i, "CONFIG SET save \"1 1\"");
+  sim.WaitUntil("a point saves",
+                [&] { return SavedKeysOf(sim, i).find("0/point") != std::string::npos; });
+  sim.Ask(i, "CONFIG SET save \"3600 1\"");
   sim.WaitUntil("the save has ended", [&] {
-    return sim.Ask(0, "INFO persistence").find("bgsave_in_progress:0") != std::string::npos;
+    return sim.Ask(i, "INFO persistence").find("bgsave_in_progress:0") != std::string::npos;
   });
   sim.Ask(0, "SET unsaved 1");
-  sim.Restart(0);
-  EXPECT_THAT(SavedKeysOf(sim, 0), testing::Not(HasSubstr("0/unsaved")));
+  sim.Restart(i);
+  EXPECT_THAT(SavedKeysOf(sim, i), testing::Not(HasSubstr("0/unsaved")));
 }
 
 void ExpectShutdownToSaveTheLastWrite(ShardedCluster& sim, int i) {

@@ -23,6 +23,7 @@ double Series(SimServer& sim, const std::string& name) {
 }
 
 SIM_TEST(GaugesTest, EachMetricShowsItsOwnSource) {
+  const std::uint64_t started_at = world.clock().WallMicros() / 1'000'000;
   server.emplace(settings,
                  server::ServerContext{world,
                                        network,
@@ -78,6 +79,7 @@ SIM_TEST(GaugesTest, EachMetricShowsItsOwnSource) {
       {"value_table_bytes", 7000}, {"value_live_bytes", 19}, {"value_dead_bytes", 20},
       {"value_collections_total", 21}, {"value_copied_bytes_total", 22}};
   // clang-format on
+  expected["last_save_timestamp_seconds"] = static_cast<double>(started_at);
   EXPECT_EQ(nonzero(), expected);
   clients.Set(1000);
   expected["client_memory_bytes"] = 1000;

@@ -38,7 +38,7 @@ std::string Field(SimServer& sim, const std::string& name) {
 }
 
 void AwaitSave(SimServer& sim) {
-  for (int i = 0; i < 500 && Field(sim, "rdb_bgsave_in_progress") == "1"; ++i) sim.Pass(10);
+  for (int i = 0; i < 20 && Field(sim, "rdb_bgsave_in_progress") == "1"; ++i) sim.Pass(250);
 }
 
 // Stores a string that takes little space in the database, and `megabytes` in the snapshot.
