@@ -15,10 +15,6 @@
 namespace beachdb::service {
 namespace {
 
-constexpr std::string_view kOwnWriteKey =
-    "\xff\xff"
-    "cown";
-
 // The letters are those of keyspace.h. All others count as data.
 bool IsOutsideSnapshots(std::string_view key) {
   constexpr std::string_view kLetters = "abciknoswxy";

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string_view>
 
 #include "beachdb/db.h"
 
@@ -17,6 +18,10 @@ namespace beachdb::service {
 struct Change;
 struct CommandSpec;
 struct Shard;
+
+inline constexpr std::string_view kOwnWriteKey =
+    "\xff\xff"
+    "cown";
 
 // Returns whether the changes of a command may alter what a snapshot holds. Returning or confirming
 // the jobs of a receipt on the server's own initiative does not count. `spec` may be null.
