@@ -159,7 +159,8 @@ class RedisSwitchTest(VolumeTest):
         self.check_kills("")
 
     def test_kills_with_append_only_files(self) -> None:
-        self.check_kills("--appendonly yes")
+        # With its default, Redis itself loses writes while the disk is busy.
+        self.check_kills("--appendonly yes --appendfsync always")
 
 
 class ValkeySwitchTest(RedisSwitchTest):
