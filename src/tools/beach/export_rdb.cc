@@ -22,6 +22,7 @@
 #include "tools/beach/indexes.h"
 #include "tools/beach/remote.h"
 #include "tools/cli/exit_code.h"
+#include "tools/migrate/redis_nodes.h"
 #include "tools/migrate/replica_link.h"
 #include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
@@ -30,19 +31,8 @@
 namespace beachdb::tools {
 namespace {
 
-// Returns a connection on which the node at `address` has begun to send a snapshot.
-Result<ReplicaLink> RequestNodeSnapshot(const Common& common, rdb::Product product,
-                                        std::string_view address) {
-  ASSIGN_OR_RETURN(const std::string password, ServerPassword(common));
-  // Like Client, the connection logs in only if it has a password.
-  const RedisSource node{.address = std::string(address),
-                         .user = password.empty() ? "" : common.client.user,
-                         .tls = common.client.tls || common.server.starts_with("rediss://"),
-                         .tls_ca = common.client.tls_ca,
-                         .tls_cert = common.client.tls_cert,
-                         .tls_key = common.client.tls_key,
-                         .product = "beachd",
-                         .password = password};
+// Returns a connection on which the node has begun to send a snapshot.
+Result<ReplicaLink> RequestNodeSnapshot(const RedisSource& node, rdb::Product product) {
   ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(node));
   if (product == rdb::Product::kValkey)
     RETURN_IF_ERROR(connection.Ask({"REPLCONF", "rdb-for", "valkey"}));
@@ -54,19 +44,10 @@ Result<ReplicaLink> RequestNodeSnapshot(const Common& common, rdb::Product produ
 
 // Tries each node that --connect names. Any node will do, because SYNC waits for a read barrier.
 Result<ReplicaLink> RequestServerSnapshot(const Common& common, rdb::Product product) {
-  std::string_view rest = common.server;
-  if (rest.starts_with("redis://") || rest.starts_with("rediss://")) {
-    rest.remove_prefix(rest.find("//") + 2);
-    if (rest.ends_with('/')) rest.remove_suffix(1);
-  }
-  // The path of a Unix socket may contain commas.
-  if (rest.find('/') != std::string_view::npos) return RequestNodeSnapshot(common, product, rest);
-  for (;;) {
-    const std::size_t comma = rest.find(',');
-    Result<ReplicaLink> link = RequestNodeSnapshot(common, product, rest.substr(0, comma));
-    if (link.ok() || comma == std::string_view::npos) return link;
-    rest.remove_prefix(comma + 1);
-    while (rest.starts_with(' ')) rest.remove_prefix(1);
+  ASSIGN_OR_RETURN(const std::vector<RedisSource> nodes, NodesOfBeachd(common));
+  for (std::size_t i = 0;; ++i) {
+    Result<ReplicaLink> link = RequestNodeSnapshot(nodes[i], product);
+    if (link.ok() || i + 1 == nodes.size()) return link;
   }
 }
 

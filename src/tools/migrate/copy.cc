@@ -1,18 +1,16 @@
-// Implements `beach copy`. It writes to beachd like the snapshot of `beach follow`, so the server
-// refuses other writers and reports an unfinished migration until the copy is complete. A sharded
-// cluster does neither (see CopyIntoShards).
-#include <cstddef>
+// Implements `beach copy` for a Redis whose writers are stopped. It writes to beachd like the
+// snapshot of `beach follow`, so the server refuses other writers and reports an unfinished
+// migration until the copy is complete. A sharded cluster does neither (see CopyIntoShards).
 #include <cstdint>
 #include <span>
 #include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 #include "base/try.h"
 #include "beachdb/result.h"
 #include "io/clock.h"
 #include "text/numbers.h"
-#include "tools/beach/load_target.h"
 #include "tools/beach/remote.h"
 #include "tools/cli/progress.h"
 #include "tools/import/rdb_input.h"
@@ -27,29 +25,6 @@
 namespace beachdb::tools {
 namespace {
 
-// Returns the number of keys.
-Result<std::uint64_t> StoreInShards(Remote& cluster, RdbInput& input, Consent& consent,
-                                    const Console& console) {
-  constexpr std::uint32_t kPiecesMax = 1000;
-  constexpr std::size_t kBytesMax = 1u << 20;
-  Progress progress(console, "copying", "keys");
-  WriteBatch batch;
-  for (std::uint64_t keys = 0;;) {
-    ASSIGN_OR_RETURN(const bool more, input.Next());
-    if (!more) {
-      RETURN_IF_ERROR(input.PutServerData(batch));
-      RETURN_IF_ERROR(WriteToAllDatabases(cluster, batch, consent));
-      return keys;
-    }
-    RETURN_IF_ERROR(input.PutPiece(batch));
-    keys += input.piece().more ? 0 : 1;
-    if (batch.count() < kPiecesMax && batch.bytes().size() < kBytesMax) continue;
-    RETURN_IF_ERROR(WriteToAllDatabases(cluster, batch, consent));
-    batch.Clear();
-    progress.Show(keys, 0, 0);
-  }
-}
-
 // Fills a sharded cluster with a snapshot of Redis. No write covers all shards, so it uses the
 // ordinary commands of `beach load`. Other clients can write in the meantime, and the TTLs run from
 // the start.
@@ -60,13 +35,19 @@ Result<std::uint64_t> CopyIntoShards(Remote& cluster, const RdbInput::Read& read
   RETURN_IF_ERROR(cluster.AllowSlotOrder());
   RdbInput input("the snapshot of Redis", read, if_unsupported, SystemClock().WallMicros() / 1000);
   Consent consent(if_unsupported == IfUnsupported::kSkip, "--skip-unsupported");
-  const Result<std::uint64_t> keys = StoreInShards(cluster, input, consent, report.console());
-  if (!keys.ok()) {
+  std::uint64_t keys = 0;
+  Status stored;
+  {
+    Progress progress(report.console(), "copying", "keys");
+    stored = StoreInShards(cluster, input, consent,
+                           [&](std::string_view) { progress.Show(++keys, 0, 0); });
+  }
+  if (!stored.ok()) {
     Say("beach", "note: the cluster may have only some keys of Redis; copy again with --replace");
-    return keys.error();
+    return stored.error();
   }
   for (const std::string& note : input.Notes()) Say("beach", note);
-  RETURN_IF_ERROR(report.Event("copied", "copied " + Counted(*keys, "key")));
+  RETURN_IF_ERROR(report.Event("copied", "copied " + Counted(keys, "key")));
   return input.skipped() + consent.accepted();
 }
 
@@ -75,28 +56,17 @@ Status CheckCopyMayDelete(const CopyArguments& arguments, const FollowPosition& 
   if (arguments.replace) return OkStatus();
   ASSIGN_OR_RETURN(const bool has_data, target.HasData());
   if (!has_data && position.phase != FollowPosition::Phase::kFollowing) return OkStatus();
-  return RefusedDeletion(position, arguments.source);
-}
-
-Result<std::vector<MarkedSource>> MarkPrimaries(RedisNodes& nodes) {
-  std::vector<MarkedSource> sources;
-  for (RedisNode& node : nodes.all) {
-    ASSIGN_OR_RETURN(WriteMark mark, WriteMark::Take(node.connection));
-    if (const Status is_primary = CheckIsPrimary(mark.info); !is_primary.ok())
-      return Error(Code::kInvalidArgument, is_primary.error().message() + ": copy the primary");
-    sources.push_back({node.source, std::move(mark)});
-  }
-  return sources;
+  return RefusedDeletion(position, arguments.source.address);
 }
 
 Ending EndingOfCopy(const CopyArguments& arguments, std::span<const MarkedSource> sources,
-                    const ScanSnapshot& snapshot) {
+                    std::span<const std::string> gaps) {
   return {
       .sources = sources,
       .if_unsupported = arguments.skip_unsupported ? IfUnsupported::kSkip : IfUnsupported::kRefuse,
       .success = "BeachDB has all keys of Redis, and Redis has received no write during the copy",
       .retry = "run this command again with --replace",
-      .gap = snapshot.gap()};
+      .gaps = gaps};
 }
 
 Outcome CopyToShardedCluster(const CopyArguments& arguments, FollowTarget& target,
@@ -108,7 +78,7 @@ Outcome CopyToShardedCluster(const CopyArguments& arguments, FollowTarget& targe
   const auto read = [&](std::span<char> out) { return snapshot.Read(out); };
   ASSIGN_OR_RETURN(const std::uint64_t skipped,
                    CopyIntoShards(target.remote(), read, ending.if_unsupported, report));
-  return FinishShardedCopy(target, skipped, ending, report);
+  return FinishUnguardedCopy(target, skipped, ending, OkStatus, report);
 }
 
 }  // namespace
@@ -121,15 +91,17 @@ Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console&
                    target.is_sharded() ? FollowPosition() : target.ReadPosition());
   RETURN_IF_ERROR(CheckCopyMayDelete(arguments, position, target));
   ASSIGN_OR_RETURN(RedisNodes nodes, RedisNodes::Connect(arguments.source));
-  ASSIGN_OR_RETURN(const std::vector<MarkedSource> sources, MarkPrimaries(nodes));
+  RETURN_IF_ERROR(CheckArePrimaries(nodes));
+  RETURN_IF_ERROR(CheckIsNotBeachdItself(nodes, target.remote()));
+  std::vector<std::string> gaps;
+  ASSIGN_OR_RETURN(const std::vector<MarkedSource> sources, MarkSources(nodes, gaps));
   ScanSnapshot snapshot(nodes);
   Consent consent(arguments.skip_unsupported, "--skip-unsupported");
-  RETURN_IF_ERROR(snapshot.Start(consent));
+  RETURN_IF_ERROR(snapshot.Start(consent, gaps));
 
-  FollowReport report(console,
-                      common.json ? FollowReport::Format::kJson : FollowReport::Format::kText);
+  FollowReport report(common, console);
   RETURN_IF_ERROR(report.Event("copying", "copying the keys of Redis with SCAN and DUMP"));
-  const Ending ending = EndingOfCopy(arguments, sources, snapshot);
+  const Ending ending = EndingOfCopy(arguments, sources, gaps);
   if (target.is_sharded()) return CopyToShardedCluster(arguments, target, snapshot, ending, report);
   ASSIGN_OR_RETURN(position, target.Claim());
   // Other clients could write until the claim.

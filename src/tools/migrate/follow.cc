@@ -256,7 +256,7 @@ Result<bool> SourceWatch::Sample() {
   if (offset < 0 || writes.empty()) {
     return Error(Code::kInvalidArgument,
                  "the INFO of Redis lacks master_repl_offset or rdb_changes_since_last_save, so "
-                 "the lag cannot be measured; copy this server with `beach copy`");
+                 "the lag cannot be measured; copy this server with `beach copy --live`");
   }
   ahead_.push_back({static_cast<std::uint64_t>(offset), now});
   // A replica without its primary does not see the writes.
@@ -317,10 +317,7 @@ class InterruptWarning {
 // Redis has lost data in a restart, or has failed over to a replica that was behind.
 bool ContinuesHistory(const FollowPosition& copy, const ReplicaLink& link, std::string_view info) {
   if (link.id() == copy.id) return link.offset() >= copy.offset;
-  // A server keeps its previous ID, with the offset of the first byte that does not belong to it.
-  const std::int64_t end =
-      protocol::ParseInteger(InfoField(info, "second_repl_offset")).value_or(0);
-  return InfoField(info, "master_replid2") == copy.id && std::cmp_greater(end, copy.offset);
+  return HasInheritedHistory(info, copy.id, copy.offset);
 }
 
 // Redis does not replicate the settings that a new stream takes from these options, so such a
@@ -352,6 +349,11 @@ class Follower {
 
   Outcome Run() {
     ASSIGN_OR_RETURN(position_, target_.ReadPosition());
+    if (position_.is_live() && !arguments_.detach) {
+      return Error(Code::kInvalidArgument,
+                   "beachd is the target of a live copy: end that with `beach copy REDIS --finish` "
+                   "or --detach");
+    }
     if (arguments_.detach || position_.phase == Phase::kFinishing) {
       RETURN_IF_ERROR(Detach());
       return kExitDone;
@@ -432,7 +434,7 @@ class Follower {
       ASSIGN_OR_RETURN(const bool has_data, target_.HasData());
       if (!has_data) return OkStatus();
     }
-    return RefusedDeletion(position_, arguments_.source);
+    return RefusedDeletion(position_, arguments_.source.address);
   }
 
   // Checks that the snapshot which follows on the link is not older than the copy.
@@ -461,8 +463,8 @@ class Follower {
     ASSIGN_OR_RETURN(const std::string info, connection.Info());
     if (InfoField(info, "cluster_enabled") == "1") {
       return Error(Code::kInvalidArgument,
-                   "the source is a node of a Redis Cluster, and has only a part of the keys: stop "
-                   "its writers and use `beach copy`, which reads all primaries");
+                   "the source is a node of a Redis Cluster, and has only a part of the keys: use "
+                   "`beach copy --live`, which reads all primaries");
     }
     RETURN_IF_ERROR(CheckMayFinish(info));
     if (!std::exchange(has_answered_, true)) {
@@ -620,13 +622,11 @@ Outcome Follow(const Common& common, const FollowArguments& arguments, Console& 
   ASSIGN_OR_RETURN(FollowTarget target, FollowTarget::Connect(common));
   if (target.is_sharded()) {
     return Error(Code::kInvalidArgument,
-                 "a sharded cluster cannot follow Redis, because no write covers all shards: stop "
-                 "the writers and use `beach copy`, or follow with a cluster that is not sharded "
-                 "yet, and shard it after the switch");
+                 "a sharded cluster cannot follow Redis, because no write covers all shards: use "
+                 "`beach copy --live`");
   }
   const InterruptWarning warning;
-  FollowReport report(console,
-                      common.json ? FollowReport::Format::kJson : FollowReport::Format::kText);
+  FollowReport report(common, console);
   return Follower(arguments, std::move(target), report).Run();
 }
 

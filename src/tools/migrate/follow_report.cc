@@ -24,28 +24,37 @@ Status FollowReport::Flush() {
 
 Status FollowReport::Event(std::string_view state, std::string_view message) {
   Erase();
-  console_.WriteLine(format_ == Format::kJson
-                         ? JsonObject().Add("state", state).Add("message", message).Text()
-                         : std::string(message));
+  console_.WriteLine(is_json_ ? JsonObject().Add("state", state).Add("message", message).Text()
+                              : std::string(message));
   return Flush();
 }
 
 Status FollowReport::Lag(const FollowLag& lag) {
+  return ShowLag(JsonObject()
+                     .Add("state", "lag")
+                     .Add("offset", lag.offset)
+                     .Add("lag_bytes", lag.bytes)
+                     .Add("lag_seconds", lag.seconds)
+                     .Add("commands", lag.commands)
+                     .Add("source_is_quiet", lag.is_source_quiet)
+                     .Text(),
+                 fmt::format("applied {}; lag {}, {} s; Redis is {}",
+                             Counted(lag.commands, "command"), FormatBytes(lag.bytes), lag.seconds,
+                             lag.is_source_quiet ? "idle" : "receiving writes"));
+}
+
+Status FollowReport::LagInKeys(std::uint64_t copied, std::uint64_t waiting) {
+  return ShowLag(
+      JsonObject().Add("state", "lag").Add("keys", copied).Add("lag_keys", waiting).Text(),
+      fmt::format("copied {}; lag {}", Counted(copied, "key"), Counted(waiting, "key")));
+}
+
+Status FollowReport::ShowLag(std::string_view json, std::string_view line) {
   constexpr std::uint64_t kReportsPerLine = 10;
-  if (format_ == Format::kJson) {
-    console_.WriteLine(JsonObject()
-                           .Add("state", "lag")
-                           .Add("offset", lag.offset)
-                           .Add("lag_bytes", lag.bytes)
-                           .Add("lag_seconds", lag.seconds)
-                           .Add("commands", lag.commands)
-                           .Add("source_is_quiet", lag.is_source_quiet)
-                           .Text());
+  if (is_json_) {
+    console_.WriteLine(json);
     return Flush();
   }
-  const std::string line = fmt::format(
-      "applied {}; lag {}, {} s; Redis is {}", Counted(lag.commands, "command"),
-      FormatBytes(lag.bytes), lag.seconds, lag.is_source_quiet ? "idle" : "receiving writes");
   if (!console_.err_is_terminal())
     return ++lag_reports_ % kReportsPerLine == 0 ? Event("lag", line) : OkStatus();
   // The cursor returns to the start of the line, so that a message overwrites the lag.

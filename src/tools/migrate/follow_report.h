@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "beachdb/result.h"
+#include "tools/beach/commands.h"
 #include "tools/cli/console.h"
 
 namespace beachdb::tools {
@@ -21,26 +22,26 @@ struct FollowLag {
 
 class FollowReport {
  public:
-  enum class Format : std::uint8_t { kText, kJson };
-
-  FollowReport(Console& console, Format format) : console_(console), format_(format) {}
+  FollowReport(const Common& common, Console& console) : console_(console), is_json_(common.json) {}
   ~FollowReport() { Erase(); }
   FollowReport(const FollowReport&) = delete;
   FollowReport& operator=(const FollowReport&) = delete;
 
   // `state` is a word for programs, and `message` is a sentence for people.
   Status Event(std::string_view state, std::string_view message);
-  // Call this once per second.
+  // Call one of these once per second. The lag of a live copy is its number of waiting keys.
   Status Lag(const FollowLag& lag);
+  Status LagInKeys(std::uint64_t copied, std::uint64_t waiting);
   // Removes the lag from the terminal, so that a message can be printed.
   void Erase();
   const Console& console() const { return console_; }
 
  private:
   Status Flush();
+  Status ShowLag(std::string_view json, std::string_view line);
 
   Console& console_;
-  const Format format_;
+  const bool is_json_;
   std::uint64_t lag_reports_ = 0;
   bool is_drawn_ = false;
 };

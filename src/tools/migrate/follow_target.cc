@@ -15,6 +15,7 @@
 #include "protocol/words.h"
 #include "service/time_units.h"
 #include "tools/beach/indexes.h"
+#include "tools/beach/interruption.h"
 
 namespace beachdb::tools {
 namespace {
@@ -23,7 +24,9 @@ constexpr std::string_view kFollowPhaseNames[] = {"none", "copying", "following"
 
 constexpr std::string_view kSkippedLabel = "skipped=";
 
-// The position is stored. It begins with the count of skipped keys, unless that is 0.
+}  // namespace
+
+// The text begins with the count of skipped keys, unless that is 0.
 std::string EncodeFollowPosition(const FollowPosition& position) {
   return fmt::format(
       "{}{} {} {} {} {}",
@@ -62,13 +65,14 @@ Result<FollowPosition> DecodeFollowPosition(const Answer& answer) {
                         static_cast<std::uint64_t>(skipped)};
 }
 
-}  // namespace
+std::string NewRunName() {
+  std::random_device random;
+  return fmt::format("{:08x}{:08x}", random(), random());
+}
 
 Result<FollowTarget> FollowTarget::Connect(const Common& common) {
-  // The timeout lets the client leave a node that hangs.
-  constexpr std::uint32_t kTimeoutMs = 60'000;
   FollowTarget target;
-  ASSIGN_OR_RETURN(target.remote_, Remote::Connect(common, kTimeoutMs));
+  ASSIGN_OR_RETURN(target.remote_, Remote::Connect(common, kBeachdTimeoutMs));
   ASSIGN_OR_RETURN(const bool can_follow, target.HasCommand("beach.follow"));
   if (!can_follow)
     return Error(Code::kNotSupported, "this beachd is too old to follow Redis: upgrade it");
@@ -77,8 +81,6 @@ Result<FollowTarget> FollowTarget::Connect(const Common& common) {
   RETURN_IF_ERROR(target.ReadPosition());  // This fails unless the user is an admin.
   ASSIGN_OR_RETURN(const Answer limits, target.Ask(SizeLimits::Request()));
   ASSIGN_OR_RETURN(target.limits_, SizeLimits::Of(limits));
-  std::random_device random;
-  target.name_ = (std::uint64_t{random()} << 32) | random();
   return target;
 }
 
@@ -95,15 +97,15 @@ Result<Answer> FollowTarget::Ask(const Client::Words& words) {
       return answer;
     }
     const Error& error = answer.status.error();
-    if (error.code() == Code::kConflict)
-      return Error(Code::kBusy, "another `beach follow` has taken over, so this one has stopped");
+    if (error.code() == Code::kConflict) return Error(Code::kBusy, std::string(kTakenOver));
     if (error.code() != Code::kBusy && error.code() != Code::kIoError) return error;
+    RETURN_IF_ERROR(Interruption::Check());
     if (!has_waited) Say("beach", "waiting for beachd: " + error.message());
     SystemClock().SleepNanos(100 * service::kMillisecond);
   }
 }
 
-std::string FollowTarget::NewToken() { return fmt::format("{:016x}-{}", name_, ++tokens_made_); }
+std::string FollowTarget::NewToken() { return fmt::format("{}-{}", name_, ++tokens_made_); }
 
 Result<FollowPosition> FollowTarget::ReadPosition() {
   ASSIGN_OR_RETURN(const Answer answer, Ask({"BEACH.FOLLOW", "POSITION"}));
@@ -191,13 +193,14 @@ Error RefusedWrite(const Error& refusal, std::string_view write, std::string_vie
           fmt::format("beachd refused {}: {}{}", write, refusal.message(), advice)};
 }
 
-Error RefusedDeletion(const FollowPosition& position, const RedisSource& source) {
+Error RefusedDeletion(const FollowPosition& position, std::string_view source,
+                      std::string_view target) {
   const std::string held = position.source.empty() ? "keys, indexes or function libraries"
                                                    : "what it has copied from " + position.source;
   return {Code::kInvalidArgument,
-          fmt::format("beachd holds {}, which a copy of {} would delete: use an empty beachd, or "
+          fmt::format("{0} holds {1}, which a copy of {2} would delete: use an empty {0}, or "
                       "allow the deletion with --replace",
-                      held, source.address)};
+                      target, held, source)};
 }
 
 void AppendFollowedCommand(std::string& commands, std::uint64_t database,

@@ -18,7 +18,6 @@
 #include "protocol/request.h"
 #include "tools/beach/large_strings.h"
 #include "tools/beach/remote.h"
-#include "tools/migrate/redis_source.h"
 
 namespace beachdb::tools {
 
@@ -31,14 +30,26 @@ struct FollowPosition {
     kFinishing,  // Some expiry times may be released, so no further command may be applied.
   };
   Phase phase = Phase::kNone;
-  std::string id = {};  // the replication ID of Redis
+  std::string id = {};  // the replication ID of Redis, or the LiveState of a live copy
   std::uint64_t offset = 0;
   std::uint64_t database = 0;  // the database that the replication stream has selected
   std::string source = {};     // the address of Redis
   std::uint64_t skipped = 0;   // the items of the snapshot and the writes that the copy lacks
 
+  bool is_live() const { return id.starts_with('{'); }
   bool operator==(const FollowPosition&) const = default;
 };
+
+// These functions convert between a position and its stored text. A null holds no position.
+std::string EncodeFollowPosition(const FollowPosition& position);
+Result<FollowPosition> DecodeFollowPosition(const Answer& answer);
+
+// Returns a random word that distinguishes this run of a migration from all others.
+std::string NewRunName();
+inline constexpr std::string_view kTakenOver =
+    "another run has taken over, so this one has stopped";
+// This timeout lets a migration leave a node of beachd that hangs.
+inline constexpr std::uint32_t kBeachdTimeoutMs = 60'000;
 
 class FollowTarget {
  public:
@@ -82,7 +93,7 @@ class FollowTarget {
   std::unique_ptr<Remote> remote_;
   bool is_sharded_ = false;
   SizeLimits limits_;
-  std::uint64_t name_ = 0;  // a random number that distinguishes the tokens of this process
+  std::string name_ = NewRunName();
   std::uint64_t tokens_made_ = 0;
   std::string token_;  // the token that the server has stored
   std::map<std::string, bool, std::less<>> known_commands_;
@@ -92,7 +103,8 @@ class FollowTarget {
 Error RefusedWrite(const Error& refusal, std::string_view write, std::string_view advice);
 
 // Returns the error for a copy of `source` that would delete data without the user's permission.
-Error RefusedDeletion(const FollowPosition& position, const RedisSource& source);
+Error RefusedDeletion(const FollowPosition& position, std::string_view source,
+                      std::string_view target = "beachd");
 
 // Appends a command and its database to the argument of FollowTarget::Apply.
 void AppendFollowedCommand(std::string& commands, std::uint64_t database,

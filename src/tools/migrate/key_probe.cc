@@ -35,12 +35,14 @@ void AddFieldExpiriesProbe(const std::string& key, const Answer& page, ProbeResu
   if (!probe.fields.empty()) result.next.push_back(std::move(probe));
 }
 
-// Returns the request for both servers.
-KeyProber::Request FieldExpiriesRequest(const KeyProbe& probe) {
-  KeyProber::Request request = {"HPEXPIRETIME", probe.key, "FIELDS",
-                                std::to_string(probe.fields.size())};
+KeyProber::Request WithFields(KeyProber::Request request, const KeyProbe& probe) {
   request.insert(request.end(), probe.fields.begin(), probe.fields.end());
   return request;
+}
+
+KeyProber::Request FieldExpiriesRequest(const KeyProbe& probe) {
+  return WithFields({"HPEXPIRETIME", probe.key, "FIELDS", std::to_string(probe.fields.size())},
+                    probe);
 }
 
 // Returns the first difference, or an empty string.
@@ -54,7 +56,9 @@ std::string JudgeFieldExpiries(const KeyProbe& probe, const Answer& redis, const
     const auto time_in = [&](const Answer& times) {
       return i < times.items.size() ? times.items[i].integer.value_or(kNoField) : kNoField;
     };
-    const std::int64_t expected = time_in(redis), found = time_in(beachd);
+    // A Redis without TTLs of fields has answered HMGET.
+    const bool has_value = i < redis.items.size() && redis.items[i].bytes;
+    const std::int64_t expected = has_value ? kNoTtl : time_in(redis), found = time_in(beachd);
     if (expected == found) continue;
     if (expected >= 0 && found >= 0 && std::abs(expected - found) <= ttls.tolerance_ms) continue;
     if (expected == kNoField) {
@@ -175,9 +179,10 @@ const char* LengthCommand(std::string_view type) {
 }
 
 void JudgeType(const KeyProbe& probe, const std::string& found, const KeyProber::Ttls& ttls,
-               ProbeResult& result) {
+               KeyProber::Likeness likeness, ProbeResult& result) {
   using enum KeyProbe::Subject;
-  const bool fields_may_expire = probe.type == "hash" && ttls.also_of_fields;
+  const bool fields_may_expire =
+      probe.type == "hash" && (ttls.also_of_fields || likeness == KeyProber::Likeness::kAsDumped);
   if (probe.type == "none") {
     if (found != "none") AddProbe(result, probe, kAbsence, "");
   } else if (fields_may_expire && found == "none") {
@@ -352,7 +357,8 @@ KeyProber::Request KeyProber::ForRedis(const KeyProbe& probe) const {
     case kFilter:
       return {"DUMP", probe.key};
     case kFieldExpiries:
-      return FieldExpiriesRequest(probe);
+      return ttls_.also_of_fields ? FieldExpiriesRequest(probe)
+                                  : WithFields({"HMGET", probe.key}, probe);
     case kCardinality:
       return {"PFCOUNT", probe.key};
     case kStreamCounters:
@@ -372,6 +378,7 @@ std::vector<KeyProber::Request> KeyProber::ForBeachd(const KeyProbe& probe,
   using enum KeyProbe::Subject;
   if (probe.subject == kExpiry || probe.subject == kAbsence)
     return {Request{"PEXPIRETIME", probe.key}};
+  if (probe.subject == kFieldExpiries) return {FieldExpiriesRequest(probe)};
   if (probe.subject == kEmptiness) return {Request{"PING"}};
   if (probe.subject == kFieldsOfBeachd) {
     Request scan = ContentsRequest(probe);
@@ -422,7 +429,7 @@ ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const A
   ProbeResult result;
   switch (probe.subject) {
     case kType:
-      JudgeType({kType, probe.key, TextOf(redis)}, TextOf(beachd), ttls_, result);
+      JudgeType({kType, probe.key, TextOf(redis)}, TextOf(beachd), ttls_, likeness_, result);
       break;
     case kAbsence:
       if (beachd.integer == -1 || RealExpiryOf(beachd) > now_ms + ttls_.tolerance_ms)
@@ -480,6 +487,10 @@ ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const A
       JudgePending(probe, redis, beachd, result);
       break;
   }
+  if (likeness_ == Likeness::kAsReplicated || !result.difference.empty()) return result;
+  if (result.differs_in_detail) result.difference = "the consumers or the delivery counts differ";
+  if (!result.next.empty() && result.next.front().subject == kCardinality)
+    result.difference = "the bytes of the HyperLogLogs differ";
   return result;
 }
 

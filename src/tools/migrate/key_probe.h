@@ -57,7 +57,11 @@ class KeyProber {
     std::int64_t tolerance_ms = 0;  // by how much two expiry times may differ
   };
 
-  explicit KeyProber(Ttls ttls) : ttls_(ttls) {}
+  // kAsReplicated tolerates what Redis's own replicas may lack. kAsDumped is for a copy that was
+  // made with DUMP, and so keeps those details and the bytes of each HyperLogLog.
+  enum class Likeness : std::uint8_t { kAsReplicated, kAsDumped };
+
+  KeyProber(Ttls ttls, Likeness likeness) : ttls_(ttls), likeness_(likeness) {}
 
   Request ForRedis(const KeyProbe& probe) const;
   // Returns at least one request. A page of large elements takes several, so that neither a request
@@ -71,6 +75,7 @@ class KeyProber {
   std::string JudgeExpiry(const Answer& redis, const Answer& beachd, std::int64_t now_ms) const;
 
   const Ttls ttls_;
+  const Likeness likeness_;
 };
 
 }  // namespace beachdb::tools

@@ -19,9 +19,13 @@ struct FollowArguments {
 };
 
 struct CopyArguments {
-  RedisSource source;
-  bool replace = false;  // allows deleting the keys of the server
+  RedisSource source;    // is the target with `back`
+  bool replace = false;  // allows deleting the keys of the target
   bool skip_unsupported = false;
+  bool back = false;    // copies from beachd to Redis
+  bool live = false;    // follows the keyspace events after the copy
+  bool finish = false;  // ends a live copy when the source receives no more writes
+  bool detach = false;  // ends a live copy at once
 };
 
 struct CompareArguments {
@@ -34,6 +38,8 @@ Outcome Follow(const Common& common, const FollowArguments& arguments, Console& 
 // Copies a Redis or a Redis Cluster with SCAN and DUMP. Returns kExitNotFound if it was written in
 // the meantime.
 Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console& console);
+// Runs `beach copy` with any of the flags from `back` on. It is defined in live_copy/.
+Outcome CopyLive(const Common& common, const CopyArguments& arguments, Console& console);
 // Prints the keys in which Redis and the server differ. Returns kExitNotFound if there are any.
 Outcome Compare(const Common& common, const CompareArguments& arguments, Console& console);
 

@@ -61,7 +61,9 @@ Error RedisConnection::Lost(const Error& cause) const {
 Error RedisConnection::Refusal(std::string_view command, std::string_view text) const {
   const std::string_view word = text.substr(0, text.find(' '));
   const bool is_temporary = word == "LOADING" || word == "BUSY" || word == "NOMASTERLINK" ||
-                            word == "MASTERDOWN" || word == "TRYAGAIN";
+                            word == "MASTERDOWN" || word == "TRYAGAIN" || word == "MOVED" ||
+                            word == "ASK" || word == "READONLY" || word == "UNKNOWN" ||
+                            word == "CLUSTERDOWN";
   std::string_view remedy;
   if (word == "NOAUTH" || word == "WRONGPASS")
     remedy = "; set BEACH_SOURCE_PASSWORD, and --source-user for a user of an ACL";
@@ -192,6 +194,24 @@ Status RedisConnection::Select(std::int64_t database) {
   RETURN_IF_ERROR(Ask({"SELECT", std::to_string(database)}));
   database_ = database;
   return OkStatus();
+}
+
+std::optional<Release> ReleaseIn(std::string_view info, std::string_view name) {
+  std::string_view version = InfoField(info, name);
+  const std::size_t dot = version.find('.');
+  const std::optional<std::int64_t> first = protocol::ParseInteger(version.substr(0, dot));
+  if (!first) return std::nullopt;
+  version.remove_prefix(dot == std::string_view::npos ? version.size() : dot + 1);
+  return Release(*first, protocol::ParseInteger(version.substr(0, version.find('.'))).value_or(0));
+}
+
+bool IsBeachd(std::string_view info) { return !InfoField(info, "beachdb_version").empty(); }
+
+bool HasInheritedHistory(std::string_view info, std::string_view id, std::uint64_t offset) {
+  // A server keeps its previous ID, with the offset of the first byte that does not belong to it.
+  const std::int64_t end =
+      protocol::ParseInteger(InfoField(info, "second_repl_offset")).value_or(0);
+  return InfoField(info, "master_replid2") == id && std::cmp_greater(end, offset);
 }
 
 Status CheckIsPrimary(std::string_view info) {

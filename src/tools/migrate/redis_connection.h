@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -38,7 +39,7 @@ class RedisConnection {
   // Returns the product and the address, for messages.
   const std::string& name() const { return name_; }
 
-  // The following functions serve the replication protocol, in which requests have no replies.
+  // The following functions serve replication and subscriptions, in which the server sends unasked.
   Status Send(std::span<const Client::Words> requests);
   // Returns the bytes that have arrived and are not consumed. They are valid until the next call of
   // a function other than Consume.
@@ -50,6 +51,8 @@ class RedisConnection {
   Status ReceiveMore();
   // Returns the next line that is not empty, without its ending.
   Result<std::string> ReadLine();
+  // Returns the next reply or message. An error reply is stored as a refusal of `command`.
+  Result<Answer> ReadReply(std::string_view command) { return ReadAnswer(command, 0); }
 
   // Returns the error for the text of an error reply to `command`.
   Error Refusal(std::string_view command, std::string_view text) const;
@@ -73,6 +76,13 @@ class RedisConnection {
 
 // Returns the value of a field in the text of INFO, or an empty string if there is no such field.
 std::string_view InfoField(std::string_view info, std::string_view name);
+// Holds the major and the minor number of a version.
+using Release = std::pair<std::int64_t, std::int64_t>;
+// Returns the version in a field of INFO, or nullopt if there is none.
+std::optional<Release> ReleaseIn(std::string_view info, std::string_view name);
+bool IsBeachd(std::string_view info);
+// Returns whether the server took over the replication history `id` at `offset` or later.
+bool HasInheritedHistory(std::string_view info, std::string_view id, std::uint64_t offset);
 // Returns kInvalidArgument if the INFO is that of a replica, which may lack the latest writes.
 Status CheckIsPrimary(std::string_view info);
 

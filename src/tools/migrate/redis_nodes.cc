@@ -11,7 +11,7 @@
 #include "protocol/hash_slot.h"
 #include "protocol/words.h"
 #include "service/keyspace.h"
-#include "tools/cli/exit_code.h"
+#include "tools/beach/remote.h"
 
 namespace beachdb::tools {
 namespace {
@@ -21,8 +21,6 @@ constexpr std::size_t kNoRedisNode = SIZE_MAX;
 // Returns the source for a node in the reply to CLUSTER SLOTS, which starts with a host and a port.
 Result<RedisSource> SourceOfNode(const RedisSource& seed, const Answer& node) {
   std::string_view seed_address = seed.address;
-  RedisSource source = seed;
-  source.tls = seed.tls || seed_address.starts_with("rediss://");
   std::string host = node.items.empty() ? "" : node.items[0].bytes.value_or("");
   const std::int64_t port = node.items.size() < 2 ? 0 : node.items[1].integer.value_or(0);
   // Without a host, the node is reached at the same host as the node that has answered.
@@ -37,8 +35,7 @@ Result<RedisSource> SourceOfNode(const RedisSource& seed, const Answer& node) {
                  fmt::format("the cluster reports the invalid address '{}:{}' for a primary",
                              EscapeBytes(host), port));
   }
-  source.address = net::Address{host, static_cast<std::uint16_t>(port)}.ToString();
-  return source;
+  return seed.At(net::Address{host, static_cast<std::uint16_t>(port)}.ToString());
 }
 
 // A node lists the slots that it is giving away or taking over as [slot->-id] or [slot-<-id].
@@ -66,20 +63,68 @@ Status AddSlotRange(const RedisSource& seed, const Answer& range, RedisNodes& no
   if (index == nodes.all.size()) {
     ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(source));
     RETURN_IF_ERROR(CheckNoSlotMoves(connection));
-    nodes.all.push_back({std::move(source), std::move(connection)});
+    ASSIGN_OR_RETURN(std::string info, connection.Info());
+    nodes.all.push_back({std::move(source), std::move(connection), std::move(info)});
   }
   std::fill(nodes.by_slot.begin() + first, nodes.by_slot.begin() + last + 1, index);
   return OkStatus();
 }
 
+Result<RedisNodes> ConnectToOneBeachd(const RedisSource& source) {
+  ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(source));
+  ASSIGN_OR_RETURN(std::string info, connection.Info());
+  // A node without a leader still answers INFO.
+  RETURN_IF_ERROR(connection.Ask({"EXISTS", "key"}));
+  // The order only lets the shards work in parallel, so a refusal does no harm.
+  const Client::Words order = {"BEACH.ORDER", "SLOT"};
+  if (InfoField(info, "sharded") == "1") RETURN_IF_ERROR(connection.Pipeline({&order, 1}));
+  RedisNodes nodes;
+  nodes.all.push_back({source, std::move(connection), std::move(info)});
+  return nodes;
+}
+
 }  // namespace
+
+Result<std::vector<RedisSource>> NodesOfBeachd(const Common& common) {
+  ASSIGN_OR_RETURN(const std::string password, ServerPassword(common));
+  std::string_view rest = common.server;
+  if (rest.starts_with("redis://") || rest.starts_with("rediss://")) {
+    rest.remove_prefix(rest.find("//") + 2);
+    if (rest.ends_with('/')) rest.remove_suffix(1);
+  }
+  for (std::vector<RedisSource> nodes;;) {
+    // The path of a Unix socket may contain commas.
+    const std::size_t comma =
+        rest.find('/') == std::string_view::npos ? rest.find(',') : std::string_view::npos;
+    // Like Client, the connection logs in only if it has a password.
+    nodes.push_back({.address = std::string(rest.substr(0, comma)),
+                     .user = password.empty() ? "" : common.client.user,
+                     .tls = common.client.tls || common.server.starts_with("rediss://"),
+                     .tls_ca = common.client.tls_ca,
+                     .tls_cert = common.client.tls_cert,
+                     .tls_key = common.client.tls_key,
+                     .product = "beachd",
+                     .password = password});
+    if (comma == std::string_view::npos) return nodes;
+    rest.remove_prefix(comma + 1);
+    while (rest.starts_with(' ')) rest.remove_prefix(1);
+  }
+}
+
+Result<RedisNodes> RedisNodes::ConnectToBeachd(const Common& common) {
+  ASSIGN_OR_RETURN(const std::vector<RedisSource> sources, NodesOfBeachd(common));
+  for (std::size_t i = 0;; ++i) {
+    Result<RedisNodes> nodes = ConnectToOneBeachd(sources[i]);
+    if (nodes.ok() || i + 1 == sources.size()) return nodes;
+  }
+}
 
 Result<RedisNodes> RedisNodes::Connect(const RedisSource& source) {
   ASSIGN_OR_RETURN(RedisConnection seed, RedisConnection::Connect(source));
   ASSIGN_OR_RETURN(const std::string info, seed.Info());
   RedisNodes nodes;
   if (InfoField(info, "cluster_enabled") != "1") {
-    nodes.all.push_back({source, std::move(seed)});
+    nodes.all.push_back({source, std::move(seed), info});
     return nodes;
   }
   ASSIGN_OR_RETURN(const Answer slots, seed.Ask({"CLUSTER", "SLOTS"}));
@@ -97,6 +142,12 @@ std::size_t RedisNodes::IndexOf(std::string_view key) const {
   return by_slot.empty() ? 0 : by_slot[static_cast<std::size_t>(protocol::HashSlotOf(key))];
 }
 
+std::vector<std::vector<std::string>> RedisNodes::Distribute(std::vector<std::string> keys) const {
+  std::vector<std::vector<std::string>> by_node(all.size());
+  for (std::string& key : keys) by_node[IndexOf(key)].push_back(std::move(key));
+  return by_node;
+}
+
 Result<std::set<std::int64_t>> ListDatabases(RedisConnection& redis) {
   ASSIGN_OR_RETURN(const std::string info, redis.Info());
   std::set<std::int64_t> databases = {0};
@@ -106,8 +157,9 @@ Result<std::set<std::int64_t>> ListDatabases(RedisConnection& redis) {
     if (const auto number = protocol::ParseInteger(info.substr(at, info.find(':', at) - at)))
       databases.insert(*number);
   }
-  if (info.find("# Keyspace") != std::string::npos) return databases;
-  // A service that hides the section has the databases that it lets a client select.
+  if (info.find("# Keyspace") != std::string::npos && !IsBeachd(info)) return databases;
+  // A service that hides the section has the databases that it lets a client select. So does
+  // BeachDB, whose section shows cached counts.
   for (int database = 1; database < service::kDatabases; ++database) {
     const Status selected = redis.Select(database);
     if (selected.ok()) databases.insert(database);
@@ -117,33 +169,56 @@ Result<std::set<std::int64_t>> ListDatabases(RedisConnection& redis) {
   return databases;
 }
 
-// A lost connection also fails the caller's next request.
-Result<rdb_keys::IndexDefinitions> ListSearchIndexes(RedisConnection& redis) {
-  const auto call = [&redis](const Client::Words& words) {
-    Result<Answer> answer = redis.Ask(words);
-    return answer.ok() ? *std::move(answer) : Answer{answer.error()};
-  };
-  rdb_keys::IndexDefinitions all;
-  for (int database = 0; database < service::kDatabases; ++database) {
-    if (const Status selected = redis.Select(database); !selected.ok()) {
-      if (selected.error().code() == Code::kInvalidArgument) break;
-      return selected.error();
+Status ScanAllKeys(RedisNodes& nodes, const KeyPageVisitor& visit) {
+  for (RedisNode& node : nodes.all) {
+    ASSIGN_OR_RETURN(const std::set<std::int64_t> databases, ListDatabases(node.connection));
+    for (const std::int64_t database : databases) {
+      ScanPage page{"0", {}};
+      do {
+        ASSIGN_OR_RETURN(page, ScanPage::Read(node.connection, database, page.cursor));
+        ASSIGN_OR_RETURN(const bool goes_on, visit(database, std::move(page.keys)));
+        if (!goes_on) return OkStatus();
+      } while (page.cursor != "0");
     }
-    ASSIGN_OR_RETURN(const auto listed, rdb_keys::AskForIndexDefinitions(call, database));
-    if (!listed) break;
-    all.insert(all.end(), listed->begin(), listed->end());
-    // Redis has only one set of indexes, which it lists in every database.
-    if (!all.empty() && all.back().arguments.empty()) break;
   }
-  return all;
+  return OkStatus();
 }
 
-bool Accepts(RedisConnection& redis, const Client::Words& request) {
+Result<bool> HasKeysOtherThan(RedisNodes& nodes, std::string_view key) {
+  bool has_keys = false;
+  RETURN_IF_ERROR(ScanAllKeys(nodes, [&](std::int64_t database, std::vector<std::string> keys) {
+    if (database == 0) std::erase(keys, key);
+    has_keys = !keys.empty();
+    return !has_keys;
+  }));
+  return has_keys;
+}
+
+Status CheckArePrimaries(const RedisNodes& nodes) {
+  for (const RedisNode& node : nodes.all) {
+    if (const Status is_primary = CheckIsPrimary(node.info); !is_primary.ok())
+      return Error(Code::kInvalidArgument, is_primary.error().message() + ": name the primary");
+  }
+  return OkStatus();
+}
+
+Status CheckIsNotBeachdItself(const RedisNodes& redis, Remote& beachd) {
+  const RedisNode& node = redis.all.front();
+  if (!IsBeachd(node.info)) return OkStatus();
+  ASSIGN_OR_RETURN(const std::string info, beachd.AskText({"INFO"}));
+  const char* const field = InfoField(info, "raft_cluster").empty() ? "run_id" : "raft_cluster";
+  if (InfoField(info, field) != InfoField(node.info, field)) return OkStatus();
+  return Error(Code::kInvalidArgument,
+               node.source.address + " is the same BeachDB as in --connect: name another server");
+}
+
+Result<bool> Accepts(RedisConnection& redis, const Client::Words& request) {
   const Result<Answer> answer = redis.Ask(request);
   if (answer.ok()) return true;
   const std::string& message = answer.error().message();
-  return message.find(": MOVED ") != std::string::npos ||
-         message.find(": WRONGTYPE ") != std::string::npos;
+  if (message.find(": MOVED ") != std::string::npos) return true;
+  if (answer.error().code() != Code::kInvalidArgument) return answer.error();
+  return message.find(": WRONGTYPE ") != std::string::npos;
 }
 
 Result<ScanPage> ScanPage::Of(Answer answer) {
@@ -155,17 +230,11 @@ Result<ScanPage> ScanPage::Of(Answer answer) {
   return page;
 }
 
-std::map<std::string, std::string> LibrariesOf(const Answer& list) {
-  std::map<std::string, std::string> libraries;
-  for (const Answer& library : list.items) {
-    std::string name, code;
-    for (std::size_t i = 0; i + 1 < library.items.size(); i += 2) {
-      if (library.items[i].bytes == "library_name") name = library.items[i + 1].bytes.value_or("");
-      if (library.items[i].bytes == "library_code") code = library.items[i + 1].bytes.value_or("");
-    }
-    libraries.emplace(std::move(name), std::move(code));
-  }
-  return libraries;
+Result<ScanPage> ScanPage::Read(RedisConnection& redis, std::int64_t database,
+                                std::string_view cursor) {
+  RETURN_IF_ERROR(redis.Select(database));
+  ASSIGN_OR_RETURN(Answer answer, redis.Ask({"SCAN", cursor, "COUNT", "512"}));
+  return Of(std::move(answer));
 }
 
 }  // namespace beachdb::tools

@@ -1,13 +1,22 @@
-// Describes how to reach the Redis or Valkey server that a migration reads,
-// or the beachd whose snapshot `beach export` fetches.
+// Describes how to reach the Redis or Valkey server of a migration, or a beachd that is read like
+// one.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace beachdb::tools {
 
 struct RedisSource {
+  // Returns another node of the same cluster, with the same login.
+  RedisSource At(std::string node_address) const {
+    RedisSource node = *this;
+    node.tls = tls || address.starts_with("rediss://");
+    node.address = std::move(node_address);
+    return node;
+  }
+
   std::string address;  // HOST:PORT, the path of a Unix socket, or a redis:// or rediss:// URL
   std::string user;     // empty for the default user
   bool tls = false;

@@ -31,7 +31,7 @@ Result<bool> ReplicaLink::Start(const std::string& id, std::uint64_t offset) {
     if (refusal.code() == Code::kIoError) return refusal;
     return Error(refusal.code(), refusal.message() +
                                      "; the user needs +psync +replconf +info +ping; if the server "
-                                     "allows no replicas, stop its writers and use `beach copy`");
+                                     "allows no replicas, use `beach copy --live`");
   }
   const std::size_t space = std::min(line.find(' '), line.size() - 1);
   const std::string_view rest = std::string_view(line).substr(space + 1);

@@ -19,6 +19,7 @@
 #include "base/try.h"
 #include "io/file_system.h"
 #include "text/numbers.h"
+#include "tools/beach/load_target.h"
 #include "tools/cli/descriptor.h"
 #include "tools/cli/exit_code.h"
 #include "tools/cli/progress.h"
@@ -28,8 +29,6 @@ namespace beachdb::tools {
 namespace {
 
 constexpr const char* kSnapshotName = "the snapshot of Redis";
-// No hash field counts as expired, because Redis may still extend its TTL.
-constexpr std::uint64_t kBeforeAllExpiriesMs = 0;
 
 // Unlike /tmp, this directory is on a disk, and survives a reboot.
 std::string SnapshotDirectory() {
@@ -229,42 +228,62 @@ Status SnapshotCopy::CheckAndLoad(const SnapshotSource& source, SnapshotFile& fi
                            loaded.error().message(), file.path()));
 }
 
-Status SnapshotCopy::Load(RdbInput& input, std::uint64_t size, FollowPosition complete) {
+Status SnapshotCopy::AddKeys(RdbInput& input, Batch& batch, const FollowPosition& position,
+                             const std::function<void(std::string_view)>& on_key) {
   // A full chunk has hundreds of rows, so it counts as many pieces. This keeps refusals rare.
   constexpr std::size_t kPiecesMax = 2048;
   constexpr std::size_t kPiecesOfFullChunk = 64;
   const std::size_t bytes_max = std::min<std::uint64_t>(1u << 20, target_.bytes_max() / 8);
-  const FollowPosition partial = WithPhase(complete, FollowPosition::Phase::kCopying);
+  for (std::size_t pieces = 0;;) {
+    ASSIGN_OR_RETURN(const bool more, input.Next());
+    if (!more) return OkStatus();
+    ASSIGN_OR_RETURN(const auto parts, PartsOfPiece(input.piece(), target_.limits()));
+    for (const std::string_view part : parts) {
+      if (pieces >= kPiecesMax || batch.commands.size() + part.size() > bytes_max) {
+        RETURN_IF_ERROR(StoreBatch(batch.commands, batch.bounds, position));
+        batch = {};
+        pieces = 0;
+      }
+      AppendSnapshotPart(batch.commands, input.piece(), part);
+      batch.bounds.push_back(batch.commands.size());
+    }
+    pieces += input.piece().more ? kPiecesOfFullChunk : 1;
+    if (!input.piece().more) on_key(input.piece().key);
+  }
+}
+
+Status SnapshotCopy::Update(RdbInput& input, const std::function<void(std::string_view)>& on_key) {
+  const FollowPosition position = position_;
+  Batch batch;
+  RETURN_IF_ERROR(AddKeys(input, batch, position, on_key));
+  return batch.commands.empty() ? OkStatus() : StoreBatch(batch.commands, batch.bounds, position);
+}
+
+Status SnapshotCopy::Run(std::uint64_t database, std::span<const Client::Words> commands) {
+  const FollowPosition position = position_;
+  Batch batch;
+  for (const Client::Words& words : commands) {
+    AppendFollowedCommand(batch.commands, database, words);
+    batch.bounds.push_back(batch.commands.size());
+  }
+  return batch.commands.empty() ? OkStatus() : StoreBatch(batch.commands, batch.bounds, position);
+}
+
+Status SnapshotCopy::Load(RdbInput& input, std::uint64_t size, FollowPosition complete) {
   std::uint64_t keys = 0;
-  std::string commands;
-  AppendFollowedCommand(commands, 0, Client::Words{"FLUSHALL"});
-  std::vector<std::size_t> bounds = {0, commands.size()};
+  Batch batch;
+  AppendFollowedCommand(batch.commands, 0, Client::Words{"FLUSHALL"});
+  batch.bounds.push_back(batch.commands.size());
   {
     Progress progress(report_.console(), "copying", "keys");
-    for (std::size_t pieces = 0;;) {
-      ASSIGN_OR_RETURN(const bool more, input.Next());
-      if (!more) break;
-      ASSIGN_OR_RETURN(const auto parts, PartsOfPiece(input.piece(), target_.limits()));
-      for (const std::string_view part : parts) {
-        if (pieces >= kPiecesMax || commands.size() + part.size() > bytes_max) {
-          RETURN_IF_ERROR(StoreBatch(commands, bounds, partial));
-          commands.clear();
-          bounds = {0};
-          progress.Show(keys, received_, size);
-          pieces = 0;
-        }
-        AppendSnapshotPart(commands, input.piece(), part);
-        bounds.push_back(commands.size());
-      }
-      pieces += input.piece().more ? kPiecesOfFullChunk : 1;
-      keys += input.piece().more ? 0 : 1;
-    }
+    RETURN_IF_ERROR(AddKeys(input, batch, WithPhase(complete, FollowPosition::Phase::kCopying),
+                            [&](std::string_view) { progress.Show(++keys, received_, size); }));
   }
-  AppendLibraries(commands, bounds, input);
-  AppendIndexes(commands, bounds, input);
+  AppendLibraries(batch.commands, batch.bounds, input);
+  AppendIndexes(batch.commands, batch.bounds, input);
   complete.database = input.stream_database();
   complete.skipped = input.skipped();
-  RETURN_IF_ERROR(StoreBatch(commands, bounds, complete));
+  RETURN_IF_ERROR(StoreBatch(batch.commands, batch.bounds, complete));
   for (const std::string& note : input.Notes()) Say("beach", note);
   return report_.Event("copied",
                        fmt::format("copied {} ({})", Counted(keys, "key"), FormatBytes(received_)));
@@ -284,6 +303,24 @@ Status SnapshotCopy::StoreBatch(std::string_view commands, std::span<const std::
   RETURN_IF_ERROR(StoreBatch(commands, bounds.first(middle + 1),
                              WithPhase(position, FollowPosition::Phase::kCopying)));
   return StoreBatch(commands, bounds.subspan(middle), position);
+}
+
+Status StoreInShards(Remote& cluster, RdbInput& input, Consent& consent,
+                     const std::function<void(std::string_view)>& on_key) {
+  constexpr std::uint32_t kPiecesMax = 1000;
+  constexpr std::size_t kBytesMax = 1u << 20;
+  for (WriteBatch batch;;) {
+    ASSIGN_OR_RETURN(const bool more, input.Next());
+    if (!more) {
+      RETURN_IF_ERROR(input.PutServerData(batch));
+      return WriteToAllDatabases(cluster, batch, consent);
+    }
+    RETURN_IF_ERROR(input.PutPiece(batch));
+    if (!input.piece().more) on_key(input.piece().key);
+    if (batch.count() < kPiecesMax && batch.bytes().size() < kBytesMax) continue;
+    RETURN_IF_ERROR(WriteToAllDatabases(cluster, batch, consent));
+    batch.Clear();
+  }
 }
 
 }  // namespace beachdb::tools

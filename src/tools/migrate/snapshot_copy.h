@@ -1,4 +1,4 @@
-// Replaces the keys of beachd with a snapshot of Redis.
+// Replaces the keys of beachd with those in a snapshot of Redis.
 //
 // If beachd has keys, they may be the only copy that is left. The snapshot then first goes to a
 // SnapshotFile, and is checked there. The keys are deleted only after that, and the file stays
@@ -14,8 +14,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "beachdb/result.h"
+#include "tools/cli/consent.h"
 #include "tools/import/rdb_input.h"
 #include "tools/migrate/follow_report.h"
 #include "tools/migrate/follow_target.h"
@@ -67,6 +69,9 @@ class SnapshotFile {
   int fd_ = -1;
 };
 
+// No hash field counts as expired at this time, because Redis may still extend its TTL.
+inline constexpr std::uint64_t kBeforeAllExpiriesMs = 0;
+
 class SnapshotCopy {
  public:
   // `position` is the stored position, and is kept up to date. REQUIRES: the target is claimed.
@@ -79,8 +84,22 @@ class SnapshotCopy {
   Status Copy(const SnapshotSource& source, const FollowPosition& complete);
   // Completes an interrupted Copy if its file is on this machine, and sets the phase kFollowing.
   Status Resume();
+  // These two functions keep the position and all other keys. Update stores the keys of `input`,
+  // and calls `on_key` for each. Run applies commands.
+  Status Update(RdbInput& input, const std::function<void(std::string_view)>& on_key);
+  Status Run(std::uint64_t database, std::span<const Client::Words> commands);
 
  private:
+  // Holds encoded commands, and the offsets at which they can be divided.
+  struct Batch {
+    std::string commands;
+    std::vector<std::size_t> bounds = {0};
+  };
+
+  // Adds the keys of `input` to the batch, and stores the batch with `position` whenever it is
+  // full.
+  Status AddKeys(RdbInput& input, Batch& batch, const FollowPosition& position,
+                 const std::function<void(std::string_view)>& on_key);
   Status Download(const SnapshotSource& source, SnapshotFile& file);
   Status CheckAndLoad(const SnapshotSource& source, SnapshotFile& file, FollowPosition complete);
   Status Load(RdbInput& input, std::uint64_t size, FollowPosition complete);
@@ -97,5 +116,10 @@ class SnapshotCopy {
   std::uint64_t received_ = 0;  // the bytes that the current pass has read
   bool has_written_ = false;    // true once the old keys are deleted
 };
+
+// Stores the keys, libraries and indexes of `input` in a sharded cluster, with the ordinary
+// commands of `beach load`. Calls `on_key` for each key. REQUIRES: the connection uses database 0.
+Status StoreInShards(Remote& cluster, RdbInput& input, Consent& consent,
+                     const std::function<void(std::string_view)>& on_key);
 
 }  // namespace beachdb::tools

@@ -51,6 +51,8 @@ Result<WriteFinding::Kind> KindOfCall(std::string_view name, FollowTarget& targe
                         name.ends_with("|flush") || name.ends_with("|restore");
     return writes ? kWritten : kNone;
   }
+  // BeachDB sends these to itself, and they change nothing that a client sees.
+  if (command == "beach.sweep" || command == "beach.confirm") return kNone;
   ASSIGN_OR_RETURN(const bool is_known, target.HasCommand(command));
   if (!is_known) return kUnknown;
   ASSIGN_OR_RETURN(const bool writes, target.IsWriteCommand(command));
@@ -59,9 +61,7 @@ Result<WriteFinding::Kind> KindOfCall(std::string_view name, FollowTarget& targe
 
 Result<WriteFinding> FindWriteCalls(const WriteMark& before, const WriteMark& after,
                                     FollowTarget& target) {
-  std::map<std::string, std::int64_t> calls;
-  AddCommandCalls(before.commands, -1, calls);
-  AddCommandCalls(after.commands, 1, calls);
+  const std::map<std::string, std::int64_t> calls = CallsBetween(before, after);
   if (calls.empty())
     return WriteFinding{WriteFinding::Kind::kUnknown, "does not report all of its writes"};
   WriteFinding worst;
@@ -84,13 +84,21 @@ Result<WriteMark> WriteMark::Take(RedisConnection& redis) {
                    std::move(answers[0].bytes).value_or("")};
 }
 
+std::map<std::string, std::int64_t> CallsBetween(const WriteMark& before, const WriteMark& after) {
+  std::map<std::string, std::int64_t> calls;
+  AddCommandCalls(before.commands, -1, calls);
+  AddCommandCalls(after.commands, 1, calls);
+  return calls;
+}
+
 Result<WriteFinding> FindWrites(const WriteMark& before, const WriteMark& after,
                                 WriteEvidence evidence, FollowTarget& target) {
   using enum WriteFinding::Kind;
   if (!HaveSameFields(before.info, after.info, {"run_id", "role"}))
     return WriteFinding{kWritten, "has restarted or failed over"};
-  const bool has_changes =
-      !InfoField(after.info, kChangesField).empty() && HaveSameSaves(before.info, after.info);
+  // The count of BeachDB does not tell its clients' writes from its own.
+  const bool has_changes = !IsBeachd(after.info) && !InfoField(after.info, kChangesField).empty() &&
+                           HaveSameSaves(before.info, after.info);
   if (has_changes && !HaveSameChanges(before.info, after.info))
     return WriteFinding{kWritten, "has received writes"};
   if (has_changes && evidence == WriteEvidence::kChangesFirst) return WriteFinding();

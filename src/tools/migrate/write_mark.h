@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -30,6 +31,9 @@ struct WriteFinding {
 // Selects the counts that FindWrites uses. A server that allows replicas has a true count of
 // changes, so the calls are needed only after a save. Other servers may report a constant.
 enum class WriteEvidence : std::uint8_t { kChangesFirst, kAll };
+
+// Returns how often each command has run between two marks of one server.
+std::map<std::string, std::int64_t> CallsBetween(const WriteMark& before, const WriteMark& after);
 
 // Compares two marks of one server. `target` tells which commands write.
 Result<WriteFinding> FindWrites(const WriteMark& before, const WriteMark& after,
