@@ -55,18 +55,36 @@ void AddFollow(CLI::App& app, CommandLine& line) {
 
 void AddCopy(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
-      app, "copy", "copy a Redis or Redis Cluster whose writers are stopped to a beachd",
-      "  beach --connect localhost:6380 copy localhost:6379\n\n"
+      app, "copy", "copy a Redis or Redis Cluster to a beachd, or back, without replication",
+      "  beach --connect localhost:6380 copy localhost:6379 --live\n"
+      "  beach --connect localhost:6380 copy localhost:6379 --finish\n"
+      "  beach --connect localhost:6380 copy localhost:6379 --back --live\n\n"
       "It reads all databases with SCAN and DUMP, so it works with services that allow no\n"
-      "replicas. For a Redis Cluster, name any node. Stop the applications that write to Redis\n"
-      "first. The exit code is 1 if Redis was written during the copy.");
-  AddRedisSource(*command, line.copy.source)->required();
-  command->add_flag("--replace", line.copy.replace,
-                    "allow deleting all keys and functions that beachd already has");
-  command->add_flag("--skip-unsupported", line.copy.skip_unsupported,
-                    "list and omit data that BeachDB cannot store, instead of stopping");
-  command->callback(
-      [&line] { line.run = [&line](Console& c) { return CopyRedis(line.common, line.copy, c); }; });
+      "replicas. For a Redis Cluster, name any node. Without --live, stop the applications that\n"
+      "write to the source first.\n\n"
+      "With --live, it turns on the keyspace events of the source, and keeps copying the keys\n"
+      "that change. To switch, stop the applications, and run the command with --finish. It takes\n"
+      "over from a running copy, compares all keys, repairs those that differ, and prints \"safe "
+      "to\n"
+      "switch\". The exit code is 1 if the source was written in the meantime.\n\n"
+      "The --source options always describe Redis, also with --back.");
+  CopyArguments& copy = line.copy;
+  AddRedisSource(*command, copy.source)->required();
+  command->add_flag("--back", copy.back, "copy from beachd to Redis");
+  command->add_flag("--live", copy.live, "keep the copy up to date while clients write");
+  CLI::Option* finish = command->add_flag(
+      "--finish", copy.finish,
+      "end a live copy with a comparison, once the source has received no write for a second");
+  command->add_flag("--detach", copy.detach, "end a live copy now, without a comparison")
+      ->excludes(finish);
+  command->add_flag("--replace", copy.replace,
+                    "allow deleting all keys and functions that the target already has");
+  command->add_flag("--skip-unsupported", copy.skip_unsupported,
+                    "list and omit data that the target cannot store, instead of stopping");
+  command->callback([&line, &copy] {
+    const auto run = copy.back || copy.live || copy.finish || copy.detach ? CopyLive : CopyRedis;
+    line.run = [&line, run](Console& c) { return run(line.common, line.copy, c); };
+  });
 }
 
 void AddCompare(CLI::App& app, CommandLine& line) {

@@ -85,9 +85,11 @@ class Server:
 
 
 class Follower:
-    def __init__(self, log: Path, source: Server, target: Server, options: tuple[str, ...]) -> None:
+    """Runs `beach follow` or `beach copy` in the background. Only the former has `catch_up`."""
+
+    def __init__(self, log: Path, source: Server, target: Server, words: tuple[object, ...]) -> None:
         self._log, self._source, self._target = log, source, target
-        command = [BIN / "beach", "--json", "--connect", target.socket, "follow", source.socket, *options]
+        command = [BIN / "beach", "--json", *words]
         environment = {**os.environ, "TMPDIR": str(log.parent)}
         with log.open("wb") as file:
             self.process = subprocess.Popen(command, stdout=file, stderr=file, env=environment)
@@ -101,6 +103,14 @@ class Follower:
 
     def states(self) -> list[str]:
         return [json.loads(line)["state"] for line in self.output().splitlines() if line.endswith("}")]
+
+    def await_state(self, state: str, count: int = 1) -> None:
+        def has_arrived() -> bool:
+            has_exited = self.process.poll() is not None
+            assert self.states().count(state) >= count or not has_exited, self.output()
+            return self.states().count(state) >= count
+
+        wait_until(f"beach reports {state}", has_arrived)
 
     def catch_up(self) -> None:
         """Waits until beachd has stored all writes that Redis has made so far."""
@@ -157,6 +167,13 @@ class MigrationTest(unittest.TestCase):
         self.beach("--connect", nodes[0].socket, "cluster", "status", "--wait", 100, "--voters", 3)
         return nodes
 
+    def sharded_cluster(self) -> Server:
+        """Returns a node of a cluster with four shards. Database 15 is whole."""
+        node = self.beachd_cluster()[0]
+        self.beach("--connect", node.socket, "cluster", "shard", "--hash", "0,1", "--yes")
+        self.beach("--connect", node.socket, "cluster", "status", "--wait", 100, "--balanced")
+        return node
+
     def redis_cluster(self) -> list[Server]:
         """Starts three primaries, each of which has a third of the slots."""
         ports, bus_ports = (free := free_ports(6))[:3], free[3:]
@@ -172,8 +189,11 @@ class MigrationTest(unittest.TestCase):
         return nodes
 
     def follow(self, source: Server, target: Server, *options: str) -> Follower:
+        return self.start_beach(source, target, "--connect", target.socket, "follow", source.socket, *options)
+
+    def start_beach(self, source: Server, target: Server, *words: object) -> Follower:
         self._followers += 1
-        follower = Follower(self.work / f"follower-{self._followers}.log", source, target, options)
+        follower = Follower(self.work / f"follower-{self._followers}.log", source, target, words)
         self.addCleanup(follower.kill)
         return follower
 

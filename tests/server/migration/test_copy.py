@@ -67,6 +67,14 @@ class CopyTest(MigrationTest):
         self.assertIn("no function libraries were copied", said)
         self.assertNotIn("safe to switch", said)
 
+    def test_a_server_is_not_copied_to_itself(self) -> None:
+        server = self.beachd()
+        server("SET", "kept", 1)
+        for options in ((), ("--live",), ("--back",)):
+            said = self.beach("--connect", server.socket, "copy", server.socket, "--replace", *options, code=2)
+            self.assertIn("is the same BeachDB", said)
+        self.assertEqual(server("KEYS", "*"), [b"kept"])
+
     def test_all_primaries_of_a_cluster_are_copied_and_compared(self) -> None:
         nodes, target = self.redis_cluster(), self.beachd()
         for i in range(60):

@@ -4,20 +4,13 @@ import contextlib
 
 import redis
 from proxy import Proxy
-from servers import MigrationTest, Server, wait_until
+from servers import MigrationTest, wait_until
 from workload import DATABASES, contents, fill
 
 LIBRARY = "#!lua name=shells\nredis.register_function('conch', function() return 7 end)"
 
 
 class ShardedTest(MigrationTest):
-    def sharded_cluster(self) -> Server:
-        """Returns a node of a cluster with four shards. Database 15 is whole."""
-        node = self.beachd_cluster()[0]
-        self.beach("--connect", node.socket, "cluster", "shard", "--hash", "0,1", "--yes")
-        self.beach("--connect", node.socket, "cluster", "status", "--wait", 100, "--balanced")
-        return node
-
     def test_redis_is_copied_and_exported_in_all_formats(self) -> None:
         source, target = self.redis(), self.sharded_cluster()
         connect = ("--connect", target.socket)

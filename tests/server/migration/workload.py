@@ -29,12 +29,12 @@ EVAL redis.call('rpush',KEYS[1],redis.call('incr',KEYS[2])) 2 l{k} n{k}
 )
 
 
-def write_randomly(server: Server, rng: random.Random, count: int) -> None:
+def write_randomly(server: Server, rng: random.Random, count: int, commands: list[str] = COMMANDS) -> None:
     """Sends `count` writes. Those that do not fit the state of their key fail, and have no effect."""
     pipeline = server.client(rng.choice(DATABASES)).pipeline(transaction=rng.random() < 0.2)
     for _ in range(count):
         values = {"k": rng.randrange(4), "j": rng.randrange(4), "n": rng.randrange(50), "v": rng.randbytes(6).hex()}
-        pipeline.execute_command(*rng.choice(COMMANDS).format(**values).split())
+        pipeline.execute_command(*rng.choice(commands).format(**values).split())
     pipeline.execute(raise_on_error=False)
 
 
