@@ -15,7 +15,7 @@ struct FirstStart : SimServer {
   // once while the server stores the file. Returns the error of the start, or "ok".
   std::string Load(
       const std::string& commands, const std::function<void()>& after = [] {},
-      std::function<void()> during = [] {}) {
+      std::function<void()> during = {}) {
     EXPECT_TRUE(disk.CreateDirectory("/redis").ok());
     EXPECT_TRUE(disk.WriteFileSynced("/redis/appendonly.aof", commands).ok());
     settings.redis_dir = "/redis";
@@ -28,6 +28,7 @@ struct FirstStart : SimServer {
         [&] { stops = true; },
         [] { return service::ProcessUsage(); }};
     context.should_stop = [&] {
+      if (during && !service().load.is_running) Pass(2000);  // Clients wait for a short load.
       if (during && service().load.loaded_bytes > 0) std::exchange(during, nullptr)();
       return stops;
     };
@@ -110,6 +111,14 @@ TEST(FirstLoadTest, NoTransactionRunsWithoutItsRefusedParts) {
     watching.reset();
   };
   EXPECT_EQ(start.Load(Set("a"), after, during), "ok");
+}
+
+TEST(FirstLoadTest, OnlyLargeFilesGetLoadingFromTheStart) {
+  for (const std::size_t size : {1u << 20, 2u << 20}) {
+    FirstStart start;
+    const auto after = [&] { EXPECT_EQ(start.service().load.began_micros != 0, size > 1u << 20); };
+    EXPECT_EQ(start.Load(Set("a", std::string(size, 'x')), after), "ok");
+  }
 }
 
 TEST(FirstLoadTest, ShutdownEndsTheLoad) {

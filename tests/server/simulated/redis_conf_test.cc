@@ -319,7 +319,7 @@ TEST_F(RedisConfTest, TheDefaultImageDemandsAPasswordWithACommandOfRedis) {
 TEST_F(RedisConfTest, AnImageUsesTheFolderDbOnlyIfItHoldsItsDatabase) {
   const Variable image("BEACHD_DEFAULT_DIR", directory_ + "/beachd-data");
   const auto folders = [&] {
-    return Words{Loaded({}, "dir"), Loaded({"redis-server", "--dir", directory_}, "dir")};
+    return std::vector{Loaded({}, "dir"), Loaded({"redis-server", "--dir", directory_}, "dir")};
   };
   MakeDatabase("db");
   EXPECT_THAT(folders(), testing::Each("=" + directory_ + "/db"));

@@ -68,7 +68,6 @@ class Replay {
       : node_(node), files_(files), should_stop_(should_stop), server_(node, directory) {}
 
   Status Run() {
-    RETURN_IF_ERROR(node_.load.Begin(node_.clock.WallMicros()));
     for (const std::string& path : files_.paths) {
       Input& input = inputs_.emplace_back();
       ASSIGN_OR_RETURN(input.file, node_.environment.file_system().Open(path, OpenMode::kRead));
@@ -77,6 +76,7 @@ class Replay {
       node_.logger.Info(fmt::format("loading Redis's file {} ({})", path, FormatBytes(input.end)));
     }
     node_.load.total_bytes = total_bytes_;
+    if (total_bytes_ >= kShortLoadBytes) RETURN_IF_ERROR(node_.load.Begin(began_micros_));
     std::iota(targets_.begin(), targets_.end(), std::size_t{0});
     RETURN_IF_ERROR(ReadAll());
 
@@ -98,6 +98,9 @@ class Replay {
   }
 
  private:
+  // As with Redis, clients wait for a short load, so a script that never met LOADING keeps working.
+  // Smaller files count as a short load until the first report.
+  static constexpr std::uint64_t kShortLoadBytes = 2u << 20;
   static constexpr std::uint64_t kReportInterval = 2 * service::kSecond;
 
   struct Input {
@@ -110,6 +113,7 @@ class Replay {
     if (const std::uint64_t now = node_.clock.MonotonicNanos(); now >= report_at_) {
       node_.logger.Info("loading Redis's files: " + state);
       report_at_ = now + kReportInterval;
+      return node_.load.Begin(began_micros_);
     }
     return OkStatus();
   }
@@ -328,8 +332,9 @@ class Replay {
   bool is_checking_ = true;
   types::TtlHold hold_ = types::TtlHold::kHold;
 
+  const std::uint64_t began_micros_ = node_.clock.WallMicros();
   // Redis 6 records the TTL of RESTORE as a duration, which each replay starts again.
-  const std::uint64_t now_ms_ = node_.clock.WallMicros() / 1000;
+  const std::uint64_t now_ms_ = began_micros_ / 1000;
   rdb_keys::CommandRewriter rewriter_;
   DatabaseMap targets_{};
   std::string selected_;

@@ -30,9 +30,16 @@ bool StartsWithName(std::string_view in, const CommandFilter& is_command) {
   return size > 0 && size <= kNameBytesMax && is_command(in.substr(0, size));
 }
 
+// Returns an upper bound for the work of parsing a command at the start of `in`.
+std::size_t WordsTriedAt(std::string_view in) {
+  const std::size_t words = TakeHeader(in, '*').value_or(0);
+  return std::min({words, in.size(), protocol::kArgumentsMax});
+}
+
 // Consecutive complete commands, with the annotations between them.
 struct CommandRun {
   std::size_t size = 0;
+  std::size_t last = 0;     // the offset of the last command
   bool reaches_end = true;  // At most an incomplete command follows.
 };
 
@@ -45,12 +52,13 @@ CommandRun RunAt(std::string_view in) {
     if (rest[0] == '*') {
       size = parser.Parse(rest, SIZE_MAX, request);
     } else if (!std::string_view("#TS:").starts_with(rest.substr(0, 4))) {
-      return {run.size, false};
+      return {run.size, run.last, false};
     } else if (const std::size_t end = rest.find('\n'); end != std::string_view::npos) {
       size = end + 1;
     }
     run.reaches_end = size.ok();
     if (!size.ok() || *size == 0) break;
+    if (rest[0] == '*') run.last = run.size;
     run.size += *size;
   }
   return run;
@@ -70,8 +78,8 @@ bool EndsWithCompleteCommands(std::string_view incomplete, const CommandFilter& 
   };
 
   const std::string_view bytes = incomplete.substr(0, incomplete.find_last_not_of('\0') + 1);
-  // The search passes each complete command once. Only incomplete ones can share their words.
-  std::size_t words_left = 2 * (bytes.size() + protocol::kArgumentsMax);
+  // Only the two commands at the end of a run can share their words with other runs.
+  std::size_t words_left = 4 * (bytes.size() + protocol::kArgumentsMax);
   for (std::size_t at = 1; (at = bytes.find('*', at)) != std::string_view::npos;) {
     if (!StartsWithName(bytes.substr(at), is_command)) {
       ++at;
@@ -79,12 +87,12 @@ bool EndsWithCompleteCommands(std::string_view incomplete, const CommandFilter& 
     }
     const CommandRun run = RunAt(bytes.substr(at));
     if (run.size > 0 && run.reaches_end && !starts_value(at)) return true;
-    std::string_view failed = bytes.substr(at + run.size);
-    const std::size_t words = TakeHeader(failed, '*').value_or(0);
-    const std::size_t tried = std::min({words, failed.size(), protocol::kArgumentsMax});
+    const std::size_t tried =
+        WordsTriedAt(bytes.substr(at + run.last)) + WordsTriedAt(bytes.substr(at + run.size));
     if (tried > words_left) return true;
     words_left -= tried;
-    at += std::max<std::size_t>(run.size, 1);
+    // A torn command may look complete because it has taken words of the next one.
+    at += run.last + 1;
   }
   return false;
 }

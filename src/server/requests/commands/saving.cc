@@ -87,7 +87,8 @@ Status Shutdown(Call& call) {
   call.service.host.AskToStop();
   call.session().closing = true;
   if (!protocol::IsResp(call.pipeline.client.dialect)) return call.ReplyOk();
-  call.session().awaits_final_save = call.service.saves->SavesAtStop();
+  call.session().awaits_final_save =
+      call.service.saves->SavesAtStop() && !call.service.load.is_running;
   return OkStatus();
 }
 

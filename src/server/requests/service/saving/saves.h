@@ -89,7 +89,7 @@ class Saves {
   Clock& clock_;
   Metrics& metrics_;
   mutable Mutex mu_;
-  std::string directory_ GUARDED_BY(mu_) = settings_.dir;
+  std::string directory_ GUARDED_BY(mu_) = settings_.snapshot_dir();
   std::function<void()> wake_ GUARDED_BY(mu_);
   std::optional<Cause> requested_ GUARDED_BY(mu_);
   std::optional<Running> running_ GUARDED_BY(mu_);
