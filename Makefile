@@ -412,6 +412,12 @@ $(need_seaweedfs)
 scripts/bench/bench-archive $(ARGS)
 endef
 
+define bench.copy ## how long the writers stop when a live copy moves a million keys: 3 minutes
+$(call build,beach beachd,test)
+$(need_redis)
+scripts/bench/bench-copy $(ARGS)
+endef
+
 define bench.eviction ## a bounded cache's hit rates beside Redis, its size and its speed: 5 minutes
 $(call build,beachd bench_load,test)
 $(need_redis)
