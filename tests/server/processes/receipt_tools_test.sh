@@ -7,7 +7,7 @@ ask() { redis-cli -p "$port" "$@"; }
 remote() { beach --connect "127.0.0.1:$port" "$@"; }
 # Loads an export, and prints its keys.
 loaded() { beach --db "loaded-$1" load "$1" > /dev/null && beach --db "loaded-$1" scan; }
-queues="q  (list of 3 elements) first second third *r  (list of 1 element) last"
+queues="q  (list of 3 elements) first, second, third r  (list of 1 element) last"
 
 start_beachd log --dir db --archive archive --job-queues key:q --job-queues key:r --job-queues-trust-close no --job-queues-hold 10m
 await_line log 'has base 1'
@@ -28,7 +28,7 @@ check "an export of another database" "exported 0 records*" remote --select 1 ex
 check "an export of the empty queue" "exported 1 record*" remote --select 0 export queue.jsonl --prefix r
 check "TSV cannot hold its jobs" "*the key 'r' holds a list*<exit 2>" remote export queue.tsv --prefix r
 check "other keys of the directory" "exported 0 records*" beach --db db export before-q.jsonl --to q
-check "the empty queue in the directory" "exported 1 record*" beach --db db export queue.jsonl --from r
+check "the empty queue in the directory" "exported 1 record*" beach --db db export local-queue.jsonl --from r
 remote backup create "$work/repository" > /dev/null
 stop_beachd
 
