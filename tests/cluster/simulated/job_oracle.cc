@@ -164,10 +164,13 @@ void JobOracle::Process(Worker& worker, const Jobs& jobs) {
   ++counts["failed_records"];
   cluster.Note(fmt::format("worker: dropping {} after {}", jobs.front(), reply));
   if (OnlyRecordConfirms(worker.style)) return Die(worker, Death::kClose, jobs);
-  // The node has seen this failure, so even a clean close or the next pop must not confirm.
-  if (!reply.starts_with('-') || random.OneIn(2)) return worker.client.reset();
-  if (worker.style != Style::kSchedules && reply.find("TRYAGAIN no space") != std::string::npos)
-    Release(jobs, "excused_jobs");
+  // The node has seen this failure, so even a clean close or the next pop must not confirm. Only a
+  // lack of space for the job's own work is different, because the queue must be able to drain.
+  const bool is_excused =
+      worker.style == Style::kSidekiq && reply.find("TRYAGAIN no space") != std::string::npos;
+  const bool closes = !reply.starts_with('-') || random.OneIn(2);
+  if (is_excused) return closes ? Die(worker, Death::kClose, jobs) : Release(jobs, "excused_jobs");
+  if (closes) worker.client.reset();
 }
 
 std::string JobOracle::Record(Worker& worker, const Jobs& jobs) {

@@ -8,7 +8,7 @@
 // A worker finishes a job by recording it, which Celery does on another node. A scheduler finishes
 // it by pushing a new job. Both drop the job if that fails. The oracle accepts only two kinds of
 // loss, and neither for Celery or RQ: the worker closes a healthy connection cleanly while
-// job-queues-trust-close is on, or it carries on after its record was refused for lack of space.
+// job-queues-trust-close is on, or a worker of Sidekiq carries on after a lack of space.
 #pragma once
 
 #include <cstdint>

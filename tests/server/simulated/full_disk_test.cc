@@ -117,6 +117,22 @@ SIM_TEST(FullDiskTest, ReceiptsAreWrittenConfirmedAndReturnedButASchedulerIsRefu
   EXPECT_EQ(Ask("LRANGE ql 0 -1\nZCARD qz"), R"(["b" "c" "d"], 4)");
 }
 
+// Resque exits if it cannot record its job, so its restarts would otherwise lose the whole queue.
+SIM_TEST(FullDiskTest, ACloseAfterARefusedRecordConfirmsNoJob) {
+  const std::string job = R"({"class":"Send","args":[]})";
+  Connect().AskWords({"RPUSH", "resque:queue:mail", job});
+  ExhaustQuota(*this);
+  Pass(2000);
+  {
+    RespClient worker = Connect();
+    EXPECT_EQ(worker.Ask("LPOP resque:queue:mail"), '"' + job + '"');
+    const std::string record = R"({"queue":"mail","payload":)" + job + "}";
+    EXPECT_THAT(worker.AskWords({"SET", "resque:worker:w", record}), HasSubstr("no space"));
+  }
+  Pass(25'000);
+  EXPECT_EQ(Ask("LLEN resque:queue:mail"), "1");
+}
+
 SIM_TEST(FullDiskTest, WhatExceedsTheReserveMakesNoPopFail) {
   GuardQueues(*this);
   const std::string job(900'000, 'j');

@@ -132,6 +132,16 @@ class RefusalScan {
     return pushes;
   }
 
+  // Returns whether a command or transaction has the record without which a worker runs no job.
+  bool RecordsJob(std::size_t index) const {
+    for (std::size_t i = index; i < pipeline_.After(index); ++i) {
+      const Command& command = pipeline_.commands()[i];
+      if (command.spec != nullptr && IsJobRecord(*command.spec, pipeline_.ArgsOf(command)))
+        return true;
+    }
+    return false;
+  }
+
   void NoteRefusal(std::size_t index, std::string_view error, std::size_t offset) {
     const bool is_safe = IsSafeWithoutReply(index);
     if (error.starts_with(kNotApplied)) {
@@ -147,7 +157,8 @@ class RefusalScan {
       may_be_worker_ = may_be_worker_ || GetsSignals(service_.jobs, pipeline_, index);
     // A scheduler's refused script has taken nothing, and its connection may serve workers too.
     const bool passes_job_on = pushes && !command.spec->has(kScripting);
-    if (passes_job_on || !error.starts_with("TRYAGAIN no space")) refusals_.may_drop_jobs = true;
+    if (passes_job_on || RecordsJob(index) || !error.starts_with("TRYAGAIN no space"))
+      refusals_.may_drop_jobs = true;
   }
 
   // Cuts the replies off at the first UNKNOWN, and gives each TRYAGAIN the prefix LOADING.

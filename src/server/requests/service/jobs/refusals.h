@@ -30,8 +30,8 @@ struct AnsweredCommands {
 };
 
 struct Refusals {
-  // A worker may drop its job after these replies. A lack of space counts only for a push, which
-  // may pass the job on. Jobs that kept returning could never drain a full disk.
+  // A worker may drop its job after these replies. A lack of space counts only for a record, and
+  // for a push, which may pass the job on. Jobs that kept returning could never drain a full disk.
   bool may_drop_jobs = false;
   bool closes = false;  // A signal was given, so no further reply may follow these.
 };
