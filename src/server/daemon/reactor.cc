@@ -97,11 +97,16 @@ void Reactor::Stop(AfterClients after, std::function<void()> then) {
 // ---- the event loop -----------------------------------------------------------------------------
 
 void Reactor::Run() {
+  // The receipts of the last replies would otherwise return after the restart.
+  const auto still_confirms = [this] {
+    constexpr std::uint64_t kConfirmingNanosMax = 2 * service::kSecond;
+    return !loop_.confirmer.idle() && loop_.now < *loop_.stopping_since + kConfirmingNanosMax;
+  };
   // During shutdown, keep running until the connections of all reactors are closed, not only those
   // of this one. A client on another reactor may still publish a message, and its reply waits until
   // every reactor has handled that message.
   while (!loop_.stopping_since || !connections_.empty() || service_.metrics.connections > 0 ||
-         outlives_clients_) {
+         outlives_clients_ || still_confirms()) {
     const std::span<const net::Poller::Ready> ready = Wait();
     loop_.now = service_.clock.MonotonicNanos();
     if (sweep_at_ != 0 && loop_.now > sweep_at_ + service::kSecond) loop_.stall.Note(loop_.now);

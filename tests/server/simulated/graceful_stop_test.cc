@@ -1,5 +1,6 @@
 // Tests that a graceful stop lets the workers of a job queue finish, and shows them no error.
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -89,6 +90,24 @@ SIM_TEST(GracefulStopTest, ABlockingPopBehindASlowTurnTakesNothing) {
   world.scheduler().Join(stop);
   CutPower();
   EXPECT_EQ(Ask("LLEN jobs"), "1");
+}
+
+// The stop holds neither kind of request, so the client takes messages until its connection closes.
+SIM_TEST(GracefulStopTest, TheLastMessageOfABusyClientIsConfirmed) {
+  for (const std::string pop :
+       {"INCR n\nLPOP q", R"lua(EVAL "return redis.call('LPOP', KEYS[1])" 1 q)lua"}) {
+    std::vector<std::string> push = {"RPUSH", "q"};
+    push.resize(10'000, "{}");
+    Connect().AskWords(push);
+    std::optional client(Connect());
+    client->Ask(pop);
+    const auto stop = BeginGracefulStop(*this);
+    while (client->Ask(pop).find("{}") != std::string::npos) Pass();
+    client.reset();
+    world.scheduler().Join(stop);
+    CutPower();
+    EXPECT_EQ(Ask("BEACH.RECEIPTS LIST\nDEL q"), R"(["0" []], 1)") << pop;
+  }
 }
 
 SIM_TEST(GracefulStopTest, AnOpenTransactionCommits) {
