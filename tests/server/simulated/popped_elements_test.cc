@@ -195,6 +195,9 @@ SIM_TEST(PoppedElementsTest, ANearlyFullDiskRefusesOnlyJobsAndOnlyIfTheDatabaseF
   EXPECT_THAT(Connect().AskWords({"RPUSH", "mail", CeleryTask("t")}),
               HasSubstr("kept for the workers"));
   EXPECT_EQ(Connect().AskWords({"RPUSH", "mail", Message()}), "2");
+  EXPECT_THAT(Connect().AskWords({"LPUSH", "queue:a", SidekiqJob()}), HasSubstr("kept for the"));
+  EXPECT_EQ(Connect().AskWords({"RPUSH", "queue:a", SidekiqJob()}), "1")
+      << "a stopping Sidekiq hands its unfinished jobs back, and has no other copy of them";
 }
 
 // ---- messages -----------------------------------------------------------------------------------
@@ -229,6 +232,7 @@ SIM_TEST(PoppedElementsTest, AMessageWhoseReplyHasLeftNeverReturns) {
   Pass();
   log.Release();
   early.Read();
+  EXPECT_EQ(early.Read(), RespClient::kClosed);
   const RespClient idle = Take(*this, "idle", Message());
   Pass(20);
   CutPower();

@@ -177,6 +177,11 @@ std::optional<ElementTraits> RecognizeSidekiq(const ExaminedElement& element) {
   return ElementTraits{ElementKind::kJob};
 }
 
+bool IsJobOfSidekiq(std::string_view element) {
+  return LooksLikeJsonObject(element) &&
+         RecognizeSidekiq({{}, types::Type::kList, element, JobMembersOf(element)});
+}
+
 // A job of Resque has no ID, so its text is its identity.
 std::optional<ElementTraits> RecognizeResque(const ExaminedElement& element) {
   if (!element.members.has_class || !element.members.has_args) return std::nullopt;
@@ -240,6 +245,7 @@ std::optional<JobRecord> FindJobRecord(const CommandSpec& spec, Arguments args) 
 bool PushesJob(const JobQueues& named, const CommandSpec& spec, Arguments args) {
   if (!spec.has(kPushes) || named.is_off()) return false;
   const std::string_view key = ClientKey(args[1]);
+  if (spec.name == "rpush" && IsJobOfSidekiq(args[2])) return false;
   return named.Matches(key) || std::ranges::any_of(args.subspan(2), [key](std::string_view each) {
            return Recognize(key, types::Type::kList, each).kind == ElementKind::kJob;
          });

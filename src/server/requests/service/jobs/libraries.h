@@ -54,7 +54,8 @@ std::optional<JobRecord> FindJobRecord(const CommandSpec& spec, Arguments args);
 inline bool IsJobRecord(const CommandSpec& spec, Arguments args) {
   return FindJobRecord(spec, args).has_value();
 }
-// Returns whether the request adds a job to a list, or anything to a list that `named` selects.
+// Returns whether the request adds a new job to a list, or anything to a list that `named` selects.
+// Sidekiq uses RPUSH only to hand its unfinished jobs back when it stops, so those are not new.
 bool PushesJob(const JobQueues& named, const CommandSpec& spec, Arguments args);
 
 // Returns the key patterns for which the name of a library stands in job-queues. The result is
