@@ -84,6 +84,7 @@ void Connection::Receive() {
     if (got.error().code() == Code::kShutDown) {
       if (receipts_ && phase_ == Phase::kOpen && !peer_lost_)
         receipts_->OnCleanClose(ClientState());
+      unsent_pops_.OnCleanClose();
       return;
     }
     if (shaking_hands_) service_.metrics.protocol_errors.Add();
@@ -385,7 +386,9 @@ bool Connection::Flush(net::Poller& poller) {
   Send();
   if (phase_ == Phase::kClosing) {
     Consume(in_, parsed_ = in_.size());
-    if (unsent() == 0 && !has_pending() && !(receipts_ && receipts_->awaits_reset())) {
+    const bool awaits_reset =
+        (receipts_ && receipts_->awaits_reset()) || (unsent_pops_.awaits_reset() && !peer_lost_);
+    if (unsent() == 0 && !has_pending() && !awaits_reset) {
       receipts_.reset();
       if (!session_.awaits_final_save) stream_->EndWriting();
       phase_ = session_.awaits_final_save ? Phase::kGone : Phase::kLingering;
@@ -470,7 +473,8 @@ bool Connection::Sweep() {
     EndWaits(service::WaitEnd::kTimeout);
   const bool must_poll = dispatcher_.Expire();
   if (DropIfStalled()) return true;
-  if (interest_.write && !peer_lost_) unsent_pops_.Sweep(loop_.now);
+  const bool has_ended_messages = (interest_.write || unsent_pops_.awaits_reset()) && !peer_lost_ &&
+                                  unsent_pops_.Sweep(loop_.now, *stream_);
   const bool has_ended_receipts = receipts_ && receipts_->Sweep(ClientState());
   session_.CloseUnusedScans(loop_.now);
   if (tracks() && SweepTracking()) return true;
@@ -509,7 +513,7 @@ bool Connection::Sweep() {
     out_.ReleaseSpareMemory();
     Account();
   }
-  return gone() || has_ended_receipts || holds_pop_;
+  return gone() || has_ended_receipts || has_ended_messages || holds_pop_;
 }
 
 // ---- messages, invalidations and the lines of MONITOR -------------------------------------------

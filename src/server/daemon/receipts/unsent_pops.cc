@@ -38,7 +38,7 @@ void VisitReplyOfPop(std::string_view reply, protocol::Dialect dialect,
 }  // namespace
 
 UnsentPops::~UnsentPops() {
-  for (std::size_t i = 0; i < messages_.size(); ++i) jobs_.open.Subtract();
+  ForgetMessages();
   // The last element goes back first, which restores the order of the queue.
   for (auto pop = pops_.rbegin(); pop != pops_.rend(); ++pop) PutBack(*pop);
 }
@@ -90,13 +90,24 @@ void UnsentPops::AddOpaqueElements(const service::Pipeline& completed, std::size
   for (i = before; i < pops_.size(); ++i) bytes_ += BytesOf(pops_[i]);
 }
 
-void UnsentPops::EndSent() {
-  const auto is_sent = [this](const auto& entry) { return entry.reply_end <= written_; };
-  for (; !messages_.empty() && is_sent(messages_.front()); messages_.pop_front()) {
+void UnsentPops::ConfirmMessagesUpTo(std::uint64_t reply_end) {
+  for (; !messages_.empty() && messages_.front().reply_end <= reply_end; messages_.pop_front()) {
     bytes_ -= BytesOf(messages_.front());
     jobs_.open.Subtract();
     confirmer_.AddWithoutHurry(messages_.front().ticket);
   }
+}
+
+void UnsentPops::ForgetMessages() {
+  for (; !messages_.empty(); messages_.pop_front()) {
+    bytes_ -= BytesOf(messages_.front());
+    jobs_.open.Subtract();
+  }
+}
+
+void UnsentPops::EndSent() {
+  if (!is_client_closed_) ConfirmMessagesUpTo(written_);
+  const auto is_sent = [this](const OpaquePop& pop) { return pop.reply_end <= written_; };
   // The replies of several shards can be out of order. An entry must never outlast its reply.
   std::erase_if(pops_, [&](const OpaquePop& pop) {
     if (is_sent(pop)) bytes_ -= BytesOf(pop);
@@ -104,11 +115,16 @@ void UnsentPops::EndSent() {
   });
 }
 
-void UnsentPops::Sweep(std::uint64_t now) {
-  if (messages_.empty() || now < next_report_at_) return;
-  next_report_at_ = now + service::kSecond / 2;
+bool UnsentPops::Sweep(std::uint64_t now, net::Stream& stream) {
+  if (messages_.empty() || now < next_sweep_at_) return false;
+  next_sweep_at_ = now + service::kSecond / 2;
+  if (is_client_closed_) {
+    if (!stream.SilentNanos()) ForgetMessages();
+    ConfirmMessagesUpTo(std::exchange(written_at_sweep_, written_));
+  }
   for (const Message& message : messages_)
     confirmer_.Add(message.ticket, Confirmer::Evidence::kSending);
+  return is_client_closed_ && messages_.empty();
 }
 
 // The queue's expiry time is unknown, so a queue that the pop has emptied comes back without one.
