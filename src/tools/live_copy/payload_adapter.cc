@@ -2,9 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <functional>
-#include <iterator>
-#include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -20,61 +17,16 @@
 #include "tools/migrate/key_dump.h"
 #include "tools/migrate/redis_nodes.h"
 #include "types/collection.h"
-#include "types/records.h"
+#include "types/scratch_records.h"
 #include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
 
-// Holds one collection in memory while it is encoded again.
-class ScratchRecords final : public types::Records {
- public:
-  Result<bool> Get(std::string_view key, std::string& value) override {
-    const auto found = all_.find(key);
-    if (found != all_.end()) value = found->second;
-    return found != all_.end();
-  }
-  // The scan seeks again at each step, because the visitor may write.
-  Status Scan(std::string_view from, std::string_view to, ScanOrder order,
-              const types::RecordVisitor& visit) override {
-    std::string low(from);
-    std::string high(to);
-    for (bool wants_more = true; wants_more && low < high;) {
-      const auto begin = all_.lower_bound(low);
-      const auto end = all_.lower_bound(high);
-      if (begin == end) break;
-      const auto [key, value] = *(order == ScanOrder::kForward ? begin : std::prev(end));
-      order == ScanOrder::kForward ? low = key + '\0' : high = key;
-      ASSIGN_OR_RETURN(wants_more, visit({key, value}));
-    }
-    return OkStatus();
-  }
-  Status Put(const types::Record& record) override {
-    all_[std::string(record.key)] = record.value;
-    return OkStatus();
-  }
-  Status Delete(std::string_view key) override {
-    all_.erase(std::string(key));
-    return OkStatus();
-  }
-  Status DeleteRange(std::string_view from, std::string_view to) override {
-    all_.erase(all_.lower_bound(from), all_.lower_bound(std::max(from, to)));
-    return OkStatus();
-  }
-  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
-  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
-  Random& random() override { return random_; }
-  types::InlineLimits inline_limits() const override { return {}; }
-
- private:
-  std::map<std::string, std::string, std::less<>> all_;
-  Random random_{0};
-};
-
 // Writes the collection of a payload again, as an export for that RDB version would.
 Status EncodeAgain(std::string& payload, std::uint16_t version) {
   constexpr std::string_view kName = "key";
-  ScratchRecords records;
+  types::ScratchRecords records;
   ASSIGN_OR_RETURN(const auto decoded, rdb_keys::DecodeCollection(payload, records));
   RETURN_IF_ERROR(types::AddChunk(types::Collection(records, kName, decoded.type),
                                   {.type = decoded.type, .rows = decoded.rows}));
@@ -166,8 +118,7 @@ Result<PayloadLoss> PayloadAdapter::AdaptStream(std::string& payload) const {
   if (version < rdb::kFirstVersionWithStream5) return PayloadLoss();
   return PayloadLoss{
       "only Redis 8.8 has XADD IDMP and XNACK, so the stream loses its record of idempotent IDs, "
-      "and "
-      "its released entries go to a consumer with an empty name"};
+      "and its released entries go to a consumer with an empty name"};
 }
 
 }  // namespace beachdb::tools

@@ -19,23 +19,23 @@
 #include "service/keyspace.h"
 #include "service/settings.h"
 #include "types/packed_size.h"
+#include "types/scratch_records.h"
 #include "types/transfer/contents.h"
 
 namespace beachdb::undo {
 namespace {
 
 // Holds the records of one document and of its index. Nothing in it expires.
-class OneDocumentStore final : public search::Store, public types::Records {
+class OneDocumentStore final : public search::Store {
  public:
   static constexpr std::string_view kName = "document";
 
-  types::Records& records() override { return *this; }
+  types::Records& records() override { return records_; }
   Result<std::optional<types::Record>> Find(std::string_view /*key*/) override {
-    const auto found = all_.find(kName);
-    if (found == all_.end()) return std::optional<types::Record>();
-    return std::optional(types::Record{kName, found->second, 0, /*is_metadata=*/true});
+    ASSIGN_OR_RETURN(const bool exists, records_.Get(kName, found_));
+    if (!exists) return std::optional<types::Record>();
+    return std::optional(types::Record{kName, found_, 0, /*is_metadata=*/true});
   }
-  using types::Records::ScanKeys;
   Status ScanKeys(std::string_view /*from*/, std::string_view /*to*/,
                   const types::RecordVisitor& /*visit*/) override {
     return Error(Code::kNotSupported, "a single document has no keys to scan");
@@ -43,44 +43,9 @@ class OneDocumentStore final : public search::Store, public types::Records {
   std::uint64_t now_ms() const override { return 0; }
   bool HasExpired(std::uint64_t /*expires_at_ms*/) override { return false; }
 
-  Result<bool> Get(std::string_view key, std::string& value) override {
-    const auto found = all_.find(key);
-    if (found != all_.end()) value = found->second;
-    return found != all_.end();
-  }
-  // The visitor gets copies, because it may write.
-  Status Scan(std::string_view from, std::string_view to, ScanOrder order,
-              const types::RecordVisitor& visit) override {
-    if (from >= to) return OkStatus();
-    std::vector<std::pair<std::string, std::string>> range(all_.lower_bound(from),
-                                                           all_.lower_bound(to));
-    if (order == ScanOrder::kReverse) std::ranges::reverse(range);
-    for (const auto& [key, value] : range) {
-      ASSIGN_OR_RETURN(const bool wants_more, visit({key, value}));
-      if (!wants_more) break;
-    }
-    return OkStatus();
-  }
-  Status Put(const types::Record& record) override {
-    all_.insert_or_assign(std::string(record.key), std::string(record.value));
-    return OkStatus();
-  }
-  Status Delete(std::string_view key) override {
-    all_.erase(std::string(key));
-    return OkStatus();
-  }
-  Status DeleteRange(std::string_view from, std::string_view to) override {
-    if (from < to) all_.erase(all_.lower_bound(from), all_.lower_bound(to));
-    return OkStatus();
-  }
-  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
-  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
-  Random& random() override { return random_; }
-  types::InlineLimits inline_limits() const override { return {}; }
-
  private:
-  std::map<std::string, std::string, std::less<>> all_;
-  Random random_{0};
+  types::ScratchRecords records_;
+  std::string found_;
 };
 
 // Predicts the space that a document will take in an index, by indexing it in memory.
@@ -102,10 +67,10 @@ Result<std::uint64_t> PredictIndexedSize(const search::Index& index, std::string
   }));
   if (rows.empty()) return std::uint64_t{0};
   OneDocumentStore store;
-  RETURN_IF_ERROR(types::AddChunk({store, OneDocumentStore::kName, value.type},
+  RETURN_IF_ERROR(types::AddChunk({store.records(), OneDocumentStore::kName, value.type},
                                   {.type = value.type, .rows = rows}));
   RETURN_IF_ERROR(search::Indexer(store, index).Reindex(key));
-  return search::EstimateIndexedSize(store, index.keys, key);
+  return search::EstimateIndexedSize(store.records(), index.keys, key);
 }
 
 Result<std::int64_t> AskForCacheSize(LiveServer& server) {
