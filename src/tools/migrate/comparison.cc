@@ -74,25 +74,49 @@ class Comparison::Worker {
  private:
   using Requests = std::vector<KeyProber::Request>;
 
-  Result<std::vector<Answer>> Ask(Side side, const Requests& requests) {
-    std::vector<Client::Words> words;
-    const std::string database = std::to_string(database_);
+  static std::int64_t NowMs() {
+    return static_cast<std::int64_t>(SystemClock().WallMicros() / 1000);
+  }
+
+  Result<std::vector<Answer>> Send(Side side, std::vector<Client::Words> requests) {
+    if (side == Side::kRedis) return redis_->Pipeline(requests);
     // The client selects database 0 whenever it reconnects.
-    if (side == Side::kBeachd) words.push_back({"SELECT", database});
-    for (const KeyProber::Request& request : requests)
-      words.emplace_back(request.begin(), request.end());
-    if (side == Side::kRedis) return redis_->Pipeline(words);
-    std::vector<Answer> answers = beachd_->client().Pipeline(words);
+    const std::string database = std::to_string(database_);
+    requests.insert(requests.begin(), {"SELECT", database});
+    std::vector<Answer> answers = beachd_->client().Pipeline(requests);
     RETURN_IF_ERROR(answers.front().status);
     answers.erase(answers.begin());
     return answers;
   }
 
+  Result<std::vector<Answer>> Ask(Side side, const Requests& requests) {
+    std::vector<Client::Words> words;
+    words.reserve(requests.size() + 1);
+    for (const KeyProber::Request& request : requests)
+      words.emplace_back(request.begin(), request.end());
+    return Send(side, std::move(words));
+  }
+
+  Result<std::vector<Answer>> AskRedisForEach(std::string_view command,
+                                              std::span<const std::string> keys) {
+    std::vector<Client::Words> requests;
+    requests.reserve(keys.size());
+    for (const std::string& key : keys) requests.push_back({command, key});
+    return redis_->Pipeline(requests);
+  }
+
   Result<std::vector<std::string>> AbsentFromRedis(std::vector<std::string> keys) {
-    Requests requests;
-    for (const std::string& key : keys) requests.push_back({"EXISTS", key});
-    ASSIGN_OR_RETURN(const std::vector<Answer> answers, Ask(Side::kRedis, requests));
     std::vector<std::string> absent;
+    // Usually no key is absent. Only a server that refuses to mix slots must get one key at a time.
+    if (nodes_.by_slot.empty() && takes_many_keys_) {
+      Client::Words all = {"EXISTS"};
+      all.insert(all.end(), keys.begin(), keys.end());
+      const Result<Answer> count = redis_->Ask(all);
+      if (!count.ok() && count.error().code() != Code::kInvalidArgument) return count.error();
+      takes_many_keys_ = count.ok();
+      if (count.ok() && count->integer == std::ssize(keys)) return absent;
+    }
+    ASSIGN_OR_RETURN(const std::vector<Answer> answers, AskRedisForEach("EXISTS", keys));
     for (std::size_t i = 0; i < keys.size(); ++i) {
       RETURN_IF_ERROR(answers[i].status);
       if (answers[i].integer == 0) absent.push_back(std::move(keys[i]));
@@ -100,13 +124,39 @@ class Comparison::Worker {
     return absent;
   }
 
+  // Returns the keys that need probes.
+  Result<std::vector<std::string>> WithoutEqualStrings(std::span<const std::string> keys) {
+    if (database_ >= service::kDatabases) return std::vector(keys.begin(), keys.end());
+    ASSIGN_OR_RETURN(const std::vector<Answer> types, AskRedisForEach("TYPE", keys));
+    std::vector<Client::Words> for_redis, for_beachd;
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (types[i].bytes == "string") prober_.AddStringRequests(keys[i], for_redis, for_beachd);
+    }
+    if (for_redis.empty()) return std::vector(keys.begin(), keys.end());
+    ASSIGN_OR_RETURN(const std::vector<Answer> redis, Send(Side::kRedis, std::move(for_redis)));
+    const std::int64_t now_ms = NowMs();
+    ASSIGN_OR_RETURN(const std::vector<Answer> beachd, Send(Side::kBeachd, std::move(for_beachd)));
+    constexpr std::size_t kStep = KeyProber::kStringRequests;
+    std::vector<std::string> rest;
+    for (std::size_t i = 0, at = 0; i < keys.size(); ++i) {
+      const bool is_string = types[i].bytes == "string";
+      if (!is_string ||
+          !prober_.AreEqualStrings(std::span(redis).subspan(at).first<kStep>(),
+                                   std::span(beachd).subspan(at).first<kStep>(), now_ms))
+        rest.push_back(keys[i]);
+      if (is_string) at += kStep;
+    }
+    return rest;
+  }
+
   // A key may have expired or changed between the two answers, so a difference gets a second check.
   Status ProbeTwice(std::span<const std::string> keys, Findings& findings) {
     // This number bounds the memory, because each key may have a full page of elements.
     constexpr std::size_t kKeysMax = 256;
     for (std::size_t at = 0; at < keys.size(); at += kKeysMax) {
-      ASSIGN_OR_RETURN(Findings first,
-                       Probe(keys.subspan(at, std::min(kKeysMax, keys.size() - at))));
+      ASSIGN_OR_RETURN(const std::vector<std::string> rest,
+                       WithoutEqualStrings(keys.subspan(at, std::min(kKeysMax, keys.size() - at))));
+      ASSIGN_OR_RETURN(Findings first, Probe(rest));
       findings.in_detail.merge(first.in_detail);
       std::vector<std::string> suspects;
       suspects.reserve(first.differences.size());
@@ -162,9 +212,10 @@ class Comparison::Worker {
     Requests requests;
     for (const KeyProbe& probe : probes) requests.push_back(prober_.ForRedis(probe));
     ASSIGN_OR_RETURN(const std::vector<Answer> redis, Ask(Side::kRedis, requests));
-    const auto now_ms = static_cast<std::int64_t>(SystemClock().WallMicros() / 1000);
+    const std::int64_t now_ms = NowMs();
     ASSIGN_OR_RETURN(const std::vector<Answer> beachd, AskBeachd(probes, redis));
     std::vector<KeyProbe> next;
+    next.reserve(probes.size());
     for (std::size_t i = 0; i < probes.size(); ++i) {
       const std::string& key = probes[i].key;
       const Status& failed = redis[i].status.ok() ? beachd[i].status : redis[i].status;
@@ -186,6 +237,7 @@ class Comparison::Worker {
   const KeyProber prober_;
   RedisConnection* redis_ = nullptr;  // the node whose keys are being compared
   std::int64_t database_ = 0;
+  bool takes_many_keys_ = true;
 };
 
 Comparison::Comparison(const Common& common, const RedisSource& redis, Options options)

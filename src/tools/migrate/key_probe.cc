@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdlib>
 #include <initializer_list>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -421,6 +422,25 @@ std::string KeyProber::JudgeExpiry(const Answer& redis, const Answer& beachd,
     return "";
   const auto text = [](std::int64_t ms) { return ms < 0 ? "unset" : std::to_string(ms); };
   return Differs("the expiry time", text(expected), text(found));
+}
+
+void KeyProber::AddStringRequests(std::string_view key, std::vector<Client::Words>& redis,
+                                  std::vector<Client::Words>& beachd) const {
+  constexpr std::string_view kLastByte = "65535";
+  static_assert(kProbeBytes == 65535 + 1);
+  for (auto* const requests : {&redis, &beachd}) {
+    const bool is_relative = requests == &redis && ttls_.are_relative;
+    requests->push_back({is_relative ? "PTTL" : "PEXPIRETIME", key});
+    requests->push_back({"GETRANGE", key, "0", kLastByte});
+  }
+}
+
+bool KeyProber::AreEqualStrings(StringAnswers redis, StringAnswers beachd,
+                                std::int64_t now_ms) const {
+  const std::optional<std::string>& value = redis[1].bytes;
+  // GETRANGE gives an empty string for a missing key too, but the expiry times then differ.
+  return value && value->size() < kProbeBytes && value == beachd[1].bytes && redis[0].integer &&
+         beachd[0].integer && JudgeExpiry(redis[0], beachd[0], now_ms).empty();
 }
 
 ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const Answer& beachd,

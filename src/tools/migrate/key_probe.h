@@ -5,8 +5,11 @@
 // request to beachd can depend on the answer.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "beachdb/client.h"
@@ -70,6 +73,14 @@ class KeyProber {
   // `now_ms` is the Unix time at which Redis answered.
   ProbeResult Judge(const KeyProbe& probe, const Answer& redis, const Answer& beachd,
                     std::int64_t now_ms) const;
+
+  // Most keys are short strings, and two requests to each server prove that such a key is equal.
+  // Any other result needs the probes. The requests refer to `key`.
+  static constexpr std::size_t kStringRequests = 2;
+  using StringAnswers = std::span<const Answer, kStringRequests>;
+  void AddStringRequests(std::string_view key, std::vector<Client::Words>& redis,
+                         std::vector<Client::Words>& beachd) const;
+  bool AreEqualStrings(StringAnswers redis, StringAnswers beachd, std::int64_t now_ms) const;
 
  private:
   std::string JudgeExpiry(const Answer& redis, const Answer& beachd, std::int64_t now_ms) const;

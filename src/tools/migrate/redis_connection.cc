@@ -1,7 +1,6 @@
 #include "tools/migrate/redis_connection.h"
 
 #include <cstdlib>
-#include <iterator>
 #include <optional>
 
 #include <fmt/format.h>
@@ -80,10 +79,17 @@ Error RedisConnection::Unexpected(std::string_view bytes) const {
 
 Status RedisConnection::Send(std::span<const Client::Words> requests) {
   std::string bytes;
+  // A format string would take a sixth of the time of a comparison.
+  const auto add_header = [&bytes](char type, std::size_t count) {
+    const fmt::format_int digits(count);
+    bytes.append(1, type).append(digits.data(), digits.size()).append("\r\n");
+  };
   for (const Client::Words& words : requests) {
-    fmt::format_to(std::back_inserter(bytes), "*{}\r\n", words.size());
-    for (const std::string_view word : words)
-      fmt::format_to(std::back_inserter(bytes), "${}\r\n{}\r\n", word.size(), word);
+    add_header('*', words.size());
+    for (const std::string_view word : words) {
+      add_header('$', word.size());
+      bytes.append(word).append("\r\n");
+    }
   }
   for (std::string_view unsent = bytes; !unsent.empty();) {
     const Status sent = stream_.Exchange(unsent, received_, kSilenceMsMax * service::kMillisecond);
@@ -171,6 +177,7 @@ Result<Answer> RedisConnection::ReadAnswer(std::string_view command, int depth) 
 Result<std::vector<Answer>> RedisConnection::Pipeline(std::span<const Client::Words> requests) {
   RETURN_IF_ERROR(Send(requests));
   std::vector<Answer> answers;
+  answers.reserve(requests.size());
   for (const Client::Words& words : requests) {
     ASSIGN_OR_RETURN(Answer answer, ReadAnswer(words[0], 0));
     answers.push_back(std::move(answer));

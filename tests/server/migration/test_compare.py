@@ -68,6 +68,16 @@ class CompareTest(MigrationTest):
             run(spoiled, [(kinds[kind][1], key, i) for key, (kind, i) in keys.items()])
             self.assertCountEqual(re.findall("key '(.*?)':", self.beach(*compare, code=1)), keys)
 
+    def test_strings_that_look_alike_are_told_apart(self) -> None:
+        source, target = self.redis(), self.beachd()
+        page = "x" * (64 << 10)
+        source("MSET", "equal", 1, "empty", "", "type", "", "page", page, "timed", 1, "missing", "")
+        target("MSET", "equal", 1, "empty", "", "page", page + "x", "timed", 1, "extra", "")
+        target("RPUSH", "type", "")
+        target("EXPIRE", "timed", 9000)
+        said = self.beach("--connect", target.socket, "compare", source.socket, code=1)
+        self.assertCountEqual(re.findall("key '(.*?)':", said), ["type", "page", "timed", "missing", "extra"])
+
     def test_an_element_at_the_end_of_only_one_side_is_found(self) -> None:
         source, target = self.redis(), self.beachd()
         forms = ("APPEND {} {}", "RPUSH {} {}", "SADD {} {}", "HSET {} {} 1", "ZADD {} 1 {}", "XADD {} {} a 1")
