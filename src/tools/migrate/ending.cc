@@ -80,10 +80,12 @@ Outcome ReportFinished(const FollowPosition& position, const WriteFinding& write
     RETURN_IF_ERROR(report.Event("finished", fmt::format("safe to switch: {}", ending.success)));
     return kExitDone;
   }
+  const std::string_view advice =
+      position.skipped > 0 ? "`beach compare` lists the keys that differ"
+                           : "run `beach compare`, and switch if it finds no differences";
   RETURN_IF_ERROR(
       report.Event("finished_with_doubts",
-                   fmt::format("finished, but {}; `beach compare` lists the keys that differ",
-                               fmt::join(doubts, ", and "))));
+                   fmt::format("finished, but {}; {}", fmt::join(doubts, ", and "), advice)));
   const bool is_unexpected = position.skipped > 0 && ending.if_unsupported != IfUnsupported::kSkip;
   return is_unexpected ? kExitNotFound : kExitDone;
 }

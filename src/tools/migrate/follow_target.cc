@@ -24,6 +24,17 @@ constexpr std::string_view kFollowPhaseNames[] = {"none", "copying", "following"
 
 constexpr std::string_view kSkippedLabel = "skipped=";
 
+// Takes an entry of COMMAND INFO. XGROUP has the flag only on its subcommands.
+bool MayWrite(const Answer& command) {
+  constexpr std::size_t kFlagsIndex = 2, kSubcommandsIndex = 9;
+  const std::vector<Answer>& fields = command.items;
+  const auto is_write = [](const Answer& flag) { return flag.bytes == "write"; };
+  return (fields.size() > kFlagsIndex &&
+          std::ranges::any_of(fields[kFlagsIndex].items, is_write)) ||
+         (fields.size() > kSubcommandsIndex &&
+          std::ranges::any_of(fields[kSubcommandsIndex].items, MayWrite));
+}
+
 }  // namespace
 
 // The text begins with the count of skipped keys, unless that is 0.
@@ -172,19 +183,21 @@ Result<bool> FollowTarget::HasData() {
   return !indexes.empty();
 }
 
-Result<bool> FollowTarget::IsWriteCommand(std::string_view name) {
-  constexpr std::size_t kFlagsIndex = 2;
+Result<FollowTarget::Command> FollowTarget::LookUp(std::string_view name) {
+  if (const auto known = commands_.find(name); known != commands_.end()) return known->second;
   ASSIGN_OR_RETURN(const Answer info, Ask({"COMMAND", "INFO", name}));
-  if (info.items.empty() || info.items[0].items.size() <= kFlagsIndex) return false;
-  return std::ranges::any_of(info.items[0].items[kFlagsIndex].items,
-                             [](const Answer& flag) { return flag.bytes == "write"; });
+  const bool exists = !info.items.empty() && !info.items[0].items.empty();
+  return commands_[std::string(name)] = {exists, exists && MayWrite(info.items[0])};
+}
+
+Result<bool> FollowTarget::IsWriteCommand(std::string_view name) {
+  ASSIGN_OR_RETURN(const Command command, LookUp(name));
+  return command.writes;
 }
 
 Result<bool> FollowTarget::HasCommand(std::string_view name) {
-  const auto known = known_commands_.find(name);
-  if (known != known_commands_.end()) return known->second;
-  ASSIGN_OR_RETURN(const Answer info, Ask({"COMMAND", "INFO", name}));
-  return known_commands_[std::string(name)] = !info.items.empty() && !info.items[0].items.empty();
+  ASSIGN_OR_RETURN(const Command command, LookUp(name));
+  return command.exists;
 }
 
 Error RefusedWrite(const Error& refusal, std::string_view write, std::string_view advice) {

@@ -78,16 +78,22 @@ class FollowTarget {
   // Returns whether the server has keys, indexes or function libraries. A snapshot replaces all.
   Result<bool> HasData();
   Result<bool> HasCommand(std::string_view name);
-  // REQUIRES: HasCommand(name).
+  // Returns whether the command or one of its subcommands writes.
   Result<bool> IsWriteCommand(std::string_view name);
   // Returns the largest size of the commands of one Apply.
   std::uint64_t bytes_max() const;
   const SizeLimits& limits() const { return limits_; }
 
  private:
+  struct Command {
+    bool exists = false;
+    bool writes = false;
+  };
+
   FollowTarget() = default;
 
   Result<Answer> Ask(const Client::Words& words);
+  Result<Command> LookUp(std::string_view name);
   std::string NewToken();
 
   std::unique_ptr<Remote> remote_;
@@ -95,8 +101,8 @@ class FollowTarget {
   SizeLimits limits_;
   std::string name_ = NewRunName();
   std::uint64_t tokens_made_ = 0;
-  std::string token_;  // the token that the server has stored
-  std::map<std::string, bool, std::less<>> known_commands_;
+  std::string token_;                                     // the token that the server has stored
+  std::map<std::string, Command, std::less<>> commands_;  // the results of LookUp
 };
 
 // Returns the error for a write that Apply has refused. `advice` is appended to the message.

@@ -70,11 +70,21 @@ Status AddSlotRange(const RedisSource& seed, const Answer& range, RedisNodes& no
   return OkStatus();
 }
 
+// The SCAN of BeachDB silently omits the keys that the user may not read.
+Status CheckSeesAllKeys(RedisConnection& beachd) {
+  const Result<Answer> count = beachd.Ask({"BEACH.COUNT", "", "", "LIMIT", "1"});
+  if (count.ok()) return OkStatus();
+  if (count.error().code() != Code::kInvalidArgument) return count.error();
+  if (count.error().message().find(": NOPERM ") == std::string::npos) return OkStatus();
+  return Error(Code::kInvalidArgument,
+               count.error().message() + "; log in as a user who may read all keys");
+}
+
 Result<RedisNodes> ConnectToOneBeachd(const RedisSource& source) {
   ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(source));
   ASSIGN_OR_RETURN(std::string info, connection.Info());
-  // A node without a leader still answers INFO.
-  RETURN_IF_ERROR(connection.Ask({"EXISTS", "key"}));
+  // This also fails on a node without a leader, which still answers INFO.
+  RETURN_IF_ERROR(CheckSeesAllKeys(connection));
   // The order only lets the shards work in parallel, so a refusal does no harm.
   const Client::Words order = {"BEACH.ORDER", "SLOT"};
   if (InfoField(info, "sharded") == "1") RETURN_IF_ERROR(connection.Pipeline({&order, 1}));
@@ -122,6 +132,7 @@ Result<RedisNodes> RedisNodes::ConnectToBeachd(const Common& common) {
 Result<RedisNodes> RedisNodes::Connect(const RedisSource& source) {
   ASSIGN_OR_RETURN(RedisConnection seed, RedisConnection::Connect(source));
   ASSIGN_OR_RETURN(const std::string info, seed.Info());
+  if (IsBeachd(info)) RETURN_IF_ERROR(CheckSeesAllKeys(seed));
   RedisNodes nodes;
   if (InfoField(info, "cluster_enabled") != "1") {
     nodes.all.push_back({source, std::move(seed), info});

@@ -42,23 +42,6 @@ void AddCommandCalls(std::string_view text, std::int64_t sign,
   }
 }
 
-Result<WriteFinding::Kind> KindOfCall(std::string_view name, FollowTarget& target) {
-  using enum WriteFinding::Kind;
-  const std::string_view command = name.substr(0, name.find('|'));
-  // The copy itself lists the functions.
-  if (command == "function") {
-    const bool writes = name.ends_with("|load") || name.ends_with("|delete") ||
-                        name.ends_with("|flush") || name.ends_with("|restore");
-    return writes ? kWritten : kNone;
-  }
-  // BeachDB sends these to itself, and they change nothing that a client sees.
-  if (command == "beach.sweep" || command == "beach.confirm") return kNone;
-  ASSIGN_OR_RETURN(const bool is_known, target.HasCommand(command));
-  if (!is_known) return kUnknown;
-  ASSIGN_OR_RETURN(const bool writes, target.IsWriteCommand(command));
-  return writes ? kWritten : kNone;
-}
-
 Result<WriteFinding> FindWriteCalls(const WriteMark& before, const WriteMark& after,
                                     FollowTarget& target) {
   const std::map<std::string, std::int64_t> calls = CallsBetween(before, after);
@@ -74,6 +57,25 @@ Result<WriteFinding> FindWriteCalls(const WriteMark& before, const WriteMark& af
 }
 
 }  // namespace
+
+Result<WriteFinding::Kind> KindOfCall(std::string_view name, FollowTarget& target) {
+  using enum WriteFinding::Kind;
+  const std::string_view command = name.substr(0, name.find('|'));
+  // The copy itself lists the functions.
+  if (command == "function") {
+    const bool writes = name.ends_with("|load") || name.ends_with("|delete") ||
+                        name.ends_with("|flush") || name.ends_with("|restore");
+    return writes ? kWritten : kNone;
+  }
+  // BeachDB sends these to itself, and they change nothing that a client sees.
+  if (command == "beach.sweep" || command == "beach.confirm") return kNone;
+  // Operators list the receipts while a copy waits for them, and the copy counts them itself.
+  if (command == "beach.receipts") return kNone;
+  ASSIGN_OR_RETURN(const bool is_known, target.HasCommand(command));
+  if (!is_known) return kUnknown;
+  ASSIGN_OR_RETURN(const bool writes, target.IsWriteCommand(command));
+  return writes ? kWritten : kNone;
+}
 
 // INFO comes last, so that a caller who finds no change in it knows that `commands` has none.
 Result<WriteMark> WriteMark::Take(RedisConnection& redis) {

@@ -35,6 +35,9 @@ enum class WriteEvidence : std::uint8_t { kChangesFirst, kAll };
 // Returns how often each command has run between two marks of one server.
 std::map<std::string, std::int64_t> CallsBetween(const WriteMark& before, const WriteMark& after);
 
+// Returns whether a command of INFO commandstats writes, as far as `target` knows it.
+Result<WriteFinding::Kind> KindOfCall(std::string_view name, FollowTarget& target);
+
 // Compares two marks of one server. `target` tells which commands write.
 Result<WriteFinding> FindWrites(const WriteMark& before, const WriteMark& after,
                                 WriteEvidence evidence, FollowTarget& target);
