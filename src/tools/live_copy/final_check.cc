@@ -62,13 +62,13 @@ Status FinalCheck::Repair(std::int64_t database, std::vector<std::string> keys) 
       ASSIGN_OR_RETURN(skipped, copier_.Copy(database, keys));
       return OkStatus();
     }));
+    if (!obstacle_.empty()) return OkStatus();
     std::erase_if(keys, [&](const std::string& key) { return skipped.contains(key); });
     if (&pause_ms == kPausesMs) repaired_ += keys.size();
     ASSIGN_OR_RETURN(differences, comparison_.CompareKeys(database, std::exchange(keys, {})));
     if (differences.empty()) return OkStatus();
     keys = KeysToRepair(database, differences);
   }
-  if (!obstacle_.empty()) return OkStatus();
   obstacle_ = "even after a new copy, " + AboutKey(database, differences.begin()->first) +
               differences.begin()->second +
               "; `beach compare` lists all differences, and --detach accepts the copy as it is";
@@ -76,7 +76,10 @@ Status FinalCheck::Repair(std::int64_t database, std::vector<std::string> keys) 
 }
 
 Status FinalCheck::WriteToTarget(const std::function<Status()>& write) {
-  RETURN_IF_ERROR(FindOtherWriters());
+  ASSIGN_OR_RETURN(const WriteFinding found, FindOtherWriters());
+  // A repair could undo the writes of the other client.
+  if (found.kind == WriteFinding::Kind::kWritten) obstacle_ = found.why;
+  if (!obstacle_.empty()) return OkStatus();
   RETURN_IF_ERROR(write());
   return MarkTarget();
 }

@@ -39,7 +39,8 @@ class FinalCheck {
   const std::string& obstacle() const { return obstacle_; }
 
  private:
-  // Runs `write`, whose commands then do not count as those of another client.
+  // Runs `write`, whose commands then do not count as those of another client. It does nothing
+  // once there is an obstacle.
   Status WriteToTarget(const std::function<Status()>& write);
   Status MarkTarget();
   Status RepairPending();

@@ -6,8 +6,8 @@
 //   Subscribe     turns the events on, so that every later change names its key
 //   CopyAll       copies all keys into an empty target, or else
 //   Resynchronize compares all keys, and copies those that differ
-//   Follow        copies the keys that the events name, with --finish only until the source is
-//   quiet Finish        runs the FinalCheck, and gives the verdict
+//   Follow        copies the keys that the events name, with --finish only until they cease
+//   Finish        runs the FinalCheck, and gives the verdict
 //
 // Events only keep the difference small. No verdict depends on their arrival, so the process may be
 // killed at any moment.
@@ -33,6 +33,7 @@
 #include "tools/live_copy/final_check.h"
 #include "tools/live_copy/key_copier.h"
 #include "tools/live_copy/live_state.h"
+#include "tools/live_copy/target_watch.h"
 #include "tools/live_copy/write_watch.h"
 #include "tools/migrate/comparison.h"
 #include "tools/migrate/migrate.h"
@@ -56,7 +57,8 @@ class LiveCopy {
         report_(context.report),
         target_(arguments.back ? NewRedisTarget(context, arguments.source)
                                : NewBeachdTarget(context)),
-        copier_(source_, *target_, changed_, context.if_unsupported) {}
+        copier_(source_, *target_, changed_, context.if_unsupported),
+        target_watch_(*target_, context.beachd, state_) {}
 
   Outcome Run() {
     Outcome outcome = arguments_.detach ? Detach() : CopyAndRetry();
@@ -119,17 +121,20 @@ class LiveCopy {
 
   // Returns whether the source still has the data from which the target was copied.
   Result<bool> ContinuesSource(const LiveState& state, const std::string& address) {
-    for (const RedisNode& node : source_.all) {
+    for (RedisNode& node : source_.all) {
       const bool is_named = !InfoField(node.info, "run_id").empty();
       if (!is_named && address != source_address()) return false;
       if (std::ranges::any_of(state.histories, [&](const auto& history) {
             return history.IsContinuedBy(node.info);
           }))
         continue;
-      // A restart costs a standalone BeachDB no data, unless its directory is gone.
+      // A restart costs a standalone BeachDB no data, unless its directory was replaced.
       if (!IsBeachd(node.info) || !InfoField(node.info, "raft_cluster").empty() ||
-          address != source_address())
+          address != source_address() || state.histories.size() != 1)
         return false;
+      ASSIGN_OR_RETURN(const SourceHistory now, SourceHistory::Read(node.connection, node.info));
+      const std::uint64_t copied = state.histories.front().offset;
+      if (copied == 0 || now.offset < copied) return false;
       return HasKeysOtherThan(source_, kCopyMarker);
     }
     return true;
@@ -143,8 +148,17 @@ class LiveCopy {
       if (continues) return false;
     }
     // The flag permits one deletion, because the source may lose its data days later.
-    if (arguments_.replace && !has_started_) return true;
+    const bool may_replace = arguments_.replace && !has_started_;
     ASSIGN_OR_RETURN(const bool has_data, target_->HasData());
+    // Applications may already use the target, if somebody repeats the last step of a switch.
+    if (has_data && !state && arguments_.finish) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("{} has data, but is not the target of a live copy: the copy may "
+                               "have finished already; otherwise check --back, or start a copy "
+                               "without --finish",
+                               target_name()));
+    }
+    if (may_replace) return true;
     if (!has_data && (has_started_ || position.phase != Phase::kFollowing)) return true;
     if (!state || position.source != source_address())
       return RefusedDeletion(position, source_address(), target_name());
@@ -199,7 +213,8 @@ class LiveCopy {
     }
     // An interrupted --finish may have started some TTLs, which the comparison accepts.
     if (target_->position.phase == Phase::kFinishing) target_->position.phase = Phase::kCopying;
-    return OkStatus();
+    const bool may_overwrite = is_new_ || (arguments_.replace && !has_started_);
+    return may_overwrite ? target_watch_.Accept() : target_watch_.Check();
   }
 
   // Until CopyAll has emptied the target, the state must not say that it belongs to this source.
@@ -244,6 +259,7 @@ class LiveCopy {
     using enum ChangedKeys::Size;
     RETURN_IF_ERROR(Interruption::Check());
     RETURN_IF_ERROR(watch_->CheckSubscriptions());
+    RETURN_IF_ERROR(target_watch_.CheckIfDue());
     if (changed_.TakeOverflow()) missed_ = "more keys have changed than this command can remember";
     if (SystemClock().MonotonicNanos() >= sample_nanos_) {
       RETURN_IF_ERROR(TakeSample());
@@ -283,6 +299,7 @@ class LiveCopy {
   }
 
   Status Resynchronize() {
+    RETURN_IF_ERROR(target_watch_.Check());
     RETURN_IF_ERROR(
         report_.Event("comparing", std::exchange(missed_, {}) + "; comparing all keys"));
     ASSIGN_OR_RETURN(const std::unique_ptr<Comparison> comparison, NewComparison());
@@ -336,6 +353,7 @@ class LiveCopy {
 
   Outcome Finish() {
     RETURN_IF_ERROR(report_.Event("comparing", "comparing all keys"));
+    RETURN_IF_ERROR(target_watch_.Check());
     RETURN_IF_ERROR(copier_.CopyAllChanged());
     ASSIGN_OR_RETURN(const std::unique_ptr<Comparison> comparison, NewComparison());
     FinalCheck check(*comparison, copier_, *target_, context_.beachd);
@@ -425,6 +443,7 @@ class LiveCopy {
   KeyCopier copier_;
   std::optional<WriteWatch> watch_;
   LiveState state_;
+  TargetWatch target_watch_;
   std::string missed_;  // says why the events have not named all changes, if they have not
   std::uint64_t sample_nanos_ = 0;
   std::uint64_t failures_ = 0;  // the lost connections since the latest pass over all keys

@@ -4,8 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/try.h"
 #include "protocol/words.h"
-#include "tools/migrate/redis_connection.h"
+#include "tools/beach/remote.h"
 
 namespace beachdb::tools {
 namespace {
@@ -16,12 +17,22 @@ std::string TextIn(const nlohmann::json& value) {
 
 }  // namespace
 
-SourceHistory SourceHistory::Of(std::string_view info) {
+Result<SourceHistory> SourceHistory::Read(RedisConnection& node, std::string_view info) {
   const std::int64_t offset =
       protocol::ParseInteger(InfoField(info, "master_repl_offset")).value_or(0);
-  return {std::string(InfoField(info, "run_id")), std::string(InfoField(info, "raft_cluster")),
-          std::string(InfoField(info, "master_replid")),
-          static_cast<std::uint64_t>(std::max<std::int64_t>(offset, 0))};
+  SourceHistory history{std::string(InfoField(info, "run_id")),
+                        std::string(InfoField(info, "raft_cluster")),
+                        std::string(InfoField(info, "master_replid")),
+                        static_cast<std::uint64_t>(std::max<std::int64_t>(offset, 0))};
+  if (!IsBeachd(info) || !history.cluster.empty()) return history;
+  const Result<Answer> stats = node.Ask({"BEACH.STATS", "JSON"});
+  // After a refusal, the offset stays 0, and nothing proves that a restart has kept the data.
+  if (!stats.ok() && stats.error().code() == Code::kInvalidArgument) return history;
+  RETURN_IF_ERROR(stats);
+  ASSIGN_OR_RETURN(nlohmann::json report, ParseReport(stats->bytes.value_or("")));
+  if (const nlohmann::json& seqno = report["last_seqno"]; seqno.is_number_unsigned())
+    history.offset = seqno.get<std::uint64_t>();
+  return history;
 }
 
 bool SourceHistory::IsContinuedBy(std::string_view info) const {
@@ -41,11 +52,15 @@ std::optional<LiveState> LiveState::Of(const FollowPosition& position) {
   }
   for (const auto& item : json["events"].items())
     state.earlier_events[item.key()] = TextIn(item.value());
+  for (const auto& item : json["writes"].items()) {
+    if (!item.value().is_number_unsigned()) return std::nullopt;
+    state.other_writes[item.key()] = item.value().get<std::uint64_t>();
+  }
   return state;
 }
 
 std::string LiveState::Encode() const {
-  nlohmann::json json = {{"events", earlier_events}};
+  nlohmann::json json = {{"events", earlier_events}, {"writes", other_writes}};
   for (const SourceHistory& node : histories) {
     json["nodes"].push_back({{"run", node.run_id},
                              {"cluster", node.cluster},

@@ -9,13 +9,15 @@
 #include <string_view>
 #include <vector>
 
+#include "beachdb/result.h"
 #include "tools/migrate/follow_target.h"
+#include "tools/migrate/redis_connection.h"
 
 namespace beachdb::tools {
 
 // Identifies the data of one node of the source.
 struct SourceHistory {
-  static SourceHistory Of(std::string_view info);
+  static Result<SourceHistory> Read(RedisConnection& node, std::string_view info);
 
   // Returns whether the server with this INFO is that node, another node of its BeachDB cluster, or
   // a replica that has taken over with all of its writes.
@@ -24,7 +26,7 @@ struct SourceHistory {
   std::string run_id;
   std::string cluster;
   std::string replication_id;
-  std::uint64_t offset = 0;
+  std::uint64_t offset = 0;  // for a standalone BeachDB, its latest sequence number
 };
 
 struct LiveState {
@@ -36,6 +38,9 @@ struct LiveState {
   // Holds the earlier notify-keyspace-events of each node whose setting the copy has changed, by
   // the node's address.
   std::map<std::string, std::string> earlier_events;
+  // Holds the number of writes by other clients that the copy may overwrite, by the run_id of each
+  // node of the target.
+  std::map<std::string, std::uint64_t> other_writes;
 };
 
 }  // namespace beachdb::tools

@@ -7,11 +7,17 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "rdb/payload.h"
 
 namespace beachdb::tools {
 namespace {
 
 Error MarkerTakenOver() { return {Code::kBusy, std::string(kTakenOver)}; }
+
+// The copy avoids SET, so that TargetWatch can count it as the write of another client.
+Client::Words RestoreMarker(std::string_view payload) {
+  return {"RESTORE", kCopyMarker, "0", payload, "REPLACE"};
+}
 
 // Returns the first error among the answers to commands on keys, with the name of its key.
 Status CheckKeyAnswers(std::int64_t database, std::span<const Client::Words> commands,
@@ -59,9 +65,13 @@ Status MarkedTarget::Claim() {
   return SetMarker();
 }
 
+std::string MarkedTarget::PayloadOfMarker() const {
+  return rdb::EncodeStringPayload(name_ + ' ' + EncodeFollowPosition(position));
+}
+
 Status MarkedTarget::SetMarker() {
   ASSIGN_OR_RETURN(RedisConnection* const node, SelectMarker());
-  RETURN_IF_ERROR(node->Ask({"SET", kCopyMarker, name_ + ' ' + EncodeFollowPosition(position)}));
+  RETURN_IF_ERROR(node->Ask(RestoreMarker(PayloadOfMarker())));
   return OkStatus();
 }
 
@@ -122,9 +132,9 @@ Status MarkedTarget::RunOnKeys(std::int64_t database, std::span<const Client::Wo
 }
 
 Status MarkedTarget::StorePosition() {
-  const std::string value = name_ + ' ' + EncodeFollowPosition(position);
-  const Client::Words set = {"SET", kCopyMarker, value};
-  return RunIfOwner(0, {&set, 1});
+  const std::string payload = PayloadOfMarker();
+  const Client::Words restore = RestoreMarker(payload);
+  return RunIfOwner(0, {&restore, 1});
 }
 
 Status MarkedTarget::Run(const Client::Words& command) {
@@ -151,7 +161,7 @@ Status MarkedTarget::Detach() {
 }
 
 Status MarkedTarget::Release() {
-  const Client::Words remove = {"DEL", kCopyMarker};
+  const Client::Words remove = {"UNLINK", kCopyMarker};
   return RunIfOwner(0, {&remove, 1});
 }
 

@@ -44,6 +44,7 @@ class MarkedTarget : public CopyTarget {
   // Works like CheckClaim, and lets the next transaction of the marker's node depend on the result.
   Status WatchClaim();
   Status Check(const Answer& marker) const;
+  std::string PayloadOfMarker() const;
   Status SetMarker();
   // Runs the commands as one transaction on the marker's node, if this run still owns the marker.
   Status RunIfOwner(std::int64_t database, std::span<const Client::Words> commands);

@@ -2,12 +2,16 @@
 // receives each key with RESTORE.
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "base/try.h"
+#include "text/numbers.h"
 #include "tools/cli/consent.h"
 #include "tools/live_copy/marked_target.h"
 #include "tools/live_copy/payload_adapter.h"
@@ -49,11 +53,27 @@ class RedisTarget final : public MarkedTarget {
           std::to_string(key.expires_at_ms ? std::max<std::uint64_t>(*key.expires_at_ms, 1) : 0));
       commands.push_back({"RESTORE", key.name, times.back(), *key.payload, "REPLACE", "ABSTTL"});
     }
-    if (selected.ok()) RETURN_IF_ERROR(RunOnKeys(database, commands));
+    const Status stored = selected.ok() ? RunOnKeys(database, commands) : OkStatus();
+    if (!stored.ok()) return ExplainFailure(database, keys, stored.error());
     return skipped;
   }
 
  private:
+  // Redis closes the connection of a request that exceeds a limit, so a retry would never end.
+  Error ExplainFailure(std::int64_t database, std::span<const DumpedKey> keys, const Error& error) {
+    constexpr std::size_t kLowestLimit = 1u << 20;
+    constexpr int kAttemptsMax = 3;
+    const auto size_of = [](const DumpedKey& key) { return key.payload ? key.payload->size() : 0; };
+    const DumpedKey& largest = *std::ranges::max_element(keys, {}, size_of);
+    if (!error.message().starts_with("lost the connection") || size_of(largest) < kLowestLimit ||
+        ++lost_connections_[largest.name] < kAttemptsMax)
+      return error;
+    return {Code::kInvalidArgument,
+            fmt::format("{}Redis keeps closing the connection that carries its {}: raise Redis's "
+                        "proto-max-bulk-len and client-query-buffer-limit above that size",
+                        AboutKey(database, largest.name), FormatBytes(size_of(largest)))};
+  }
+
   // Removes the payload if the target cannot store the key, and the user accepts that.
   Status Adapt(std::int64_t database, DumpedKey& key, const Status& selected, Skipped& skipped) {
     const Result<PayloadLoss> loss =
@@ -72,7 +92,8 @@ class RedisTarget final : public MarkedTarget {
   }
 
   const RedisSource& redis_;
-  std::vector<PayloadAdapter> adapters_;  // one for each node
+  std::vector<PayloadAdapter> adapters_;         // one for each node
+  std::map<std::string, int> lost_connections_;  // by the largest key of each failed write
 };
 
 }  // namespace

@@ -41,6 +41,11 @@ Status Subscription::Check() const {
   return status_;
 }
 
+std::optional<std::string> Subscription::TakeLatestKey() {
+  const MutexLock lock(mu_);
+  return std::exchange(latest_key_, std::nullopt);
+}
+
 Status Subscription::Listen() {
   constexpr std::uint64_t kWaitMs = 20;
   const Client::Words ping = {"PING"};
@@ -75,11 +80,15 @@ void Subscription::Handle(std::string_view channel, std::string_view message) {
   channel.remove_prefix(end + kSeparator.size());
   const std::string_view event = is_by_key ? message : channel;
   if (!database || *database < 0 || event == "keymiss") return;
-  changed_.Add(*database, is_by_key ? channel : message);
+  const std::string_view key = is_by_key ? channel : message;
+  changed_.Add(*database, key);
   // The expiry of the last field deletes a hash.
   const bool is_expiry = event == "hexpired" || (event == "del" && follows_field_expiry_);
   follows_field_expiry_ = is_expiry;
-  if (!is_expiry && event != "expired" && event != "evicted") ++writes_;
+  if (is_expiry || event == "expired" || event == "evicted") return;
+  ++writes_;
+  const MutexLock lock(mu_);
+  latest_key_ = key;
 }
 
 }  // namespace beachdb::tools

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -32,6 +33,8 @@ class Subscription {
   Status Check() const;
   // Returns the number of events so far, apart from those of expiry and eviction.
   std::uint64_t writes() const { return writes_; }
+  // Returns the key of the latest such event since the previous call.
+  std::optional<std::string> TakeLatestKey();
 
  private:
   Subscription(RedisConnection connection, ChangedKeys& changed);
@@ -46,6 +49,7 @@ class Subscription {
   std::atomic<bool> stops_ = false;
   mutable Mutex mu_;
   Status status_ GUARDED_BY(mu_);
+  std::optional<std::string> latest_key_ GUARDED_BY(mu_);
   std::thread thread_;
 };
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "io/clock.h"
 #include "service/time_units.h"
@@ -40,7 +41,8 @@ Result<WriteWatch::Sample> WriteWatch::TakeSample() {
     if (InfoField(mark.info, "run_id") != InfoField(node.info, "run_id") ||
         !CheckIsPrimary(mark.info).ok())
       return Error(Code::kIoError, node.connection.name() + " has restarted or failed over");
-    sample.histories.push_back(SourceHistory::Of(mark.info));
+    ASSIGN_OR_RETURN(SourceHistory history, SourceHistory::Read(node.connection, mark.info));
+    sample.histories.push_back(std::move(history));
     if (i == sampled_.size()) sampled_.push_back(mark);
     auto calls = CallsBetween(sampled_[i], mark);
     for (const char* command : {"flushall", "flushdb", "swapdb", "beach.delrange"}) {
@@ -63,10 +65,20 @@ void WriteWatch::WarnIfEventsAreMissing(const WriteMark& before, const WriteMark
 }
 
 Result<bool> WriteWatch::HasWritesSinceMarks() {
-  if (HasEventsSinceMarks()) return true;
+  constexpr std::uint64_t kChecksPerNote = 50, kChecksBeforeFirstNote = 10;
   ASSIGN_OR_RETURN(const WriteFinding found,
                    FindWritesSinceMarks(marks_, WriteEvidence::kAll, beachd_));
-  return found.kind == WriteFinding::Kind::kWritten;
+  const bool is_counted = found.kind == WriteFinding::Kind::kWritten;
+  if (!is_counted && !HasEventsSinceMarks()) return false;
+  if (++checks_with_writes_ % kChecksPerNote != kChecksBeforeFirstNote) return true;
+  std::string written;
+  for (const auto& subscription : subscriptions_) {
+    if (const auto key = subscription->TakeLatestKey())
+      written = fmt::format(" (a recent write was to '{}')", EscapeBytes(*key));
+  }
+  Say("beach", fmt::format("still waiting, because {}{}; stop all writers and queue workers",
+                           is_counted ? found.why : "the source publishes events", written));
+  return true;
 }
 
 Result<bool> WriteWatch::IsQuiet() {

@@ -31,8 +31,7 @@ class WriteWatch {
 
   struct Sample {
     std::vector<SourceHistory> histories;
-    std::string
-        silent_write;  // a command since the previous sample that changes keys without events
+    std::string silent_write;  // a recent command that changes keys without events
   };
   // Returns kIoError if a node has restarted, or is no longer a primary.
   Result<Sample> TakeSample();
@@ -60,6 +59,7 @@ class WriteWatch {
   std::uint64_t events_at_marks_ = 0;
   std::uint64_t marked_nanos_ = 0;
   std::uint64_t check_nanos_ = 0;
+  std::uint64_t checks_with_writes_ = 0;
   bool has_mentioned_receipts_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 import contextlib
 import random
+import shutil
 import signal
 import threading
 from collections.abc import Iterator
@@ -56,7 +57,8 @@ class Copy:
 class LiveCopyTest(MigrationTest):
     def both_directions(self, *redis_options: str) -> Iterator[Copy]:
         for back in (False, True):
-            other, beachd = self.redis(f"redis{back}", *redis_options), self.beachd(f"beachd{back}")
+            other = self.redis(f"redis{back}", "--appenddirname", f"aof{back}", *redis_options)
+            beachd = self.beachd(f"beachd{back}")
             yield Copy(self, beachd, other, back) if back else Copy(self, other, beachd, back)
 
     @contextlib.contextmanager
@@ -101,6 +103,7 @@ class LiveCopyTest(MigrationTest):
         self.assertEqual(events_of(source), b"xE")
         self.assertEqual(target("SET", "own", 1), b"OK")
         self.assertIn("--replace", copy("--live", code=2))
+        self.assertIn("may have finished already", copy("--live", "--finish", "--replace", code=2))
 
     def test_a_server_is_copied_in_and_back_to_redis_and_valkey(self) -> None:
         source, beachd = self.redis("redis", "--rename-command", "PSYNC", ""), self.beachd()
@@ -135,6 +138,10 @@ class LiveCopyTest(MigrationTest):
         source, cluster = self.redis(), self.sharded_cluster()
         self.check_copy_under_writes(Copy(self, source, cluster, back=False))
         self.check_copy_under_writes(Copy(self, cluster, self.redis("back"), back=True))
+        run = Copy(self, source, cluster, back=False).live("--replace")
+        cluster("HSET", "early", "a", 1)
+        wait_until("the copy has stopped", run.process.poll)
+        self.assertIn("another client has written", run.output())
 
     def test_a_redis_cluster_is_copied_in_and_back_while_a_slot_moves(self) -> None:
         nodes, beachd = self.redis_cluster(), self.beachd()
@@ -185,8 +192,55 @@ class LiveCopyTest(MigrationTest):
                 proxy.before(b"EXISTS", write)
                 self.assertIn("do not switch", copy("--finish", code=1))
                 self.assertEqual(events_of(copy.source), b"")
-            self.assertIn("safe to switch", copy("--finish"))
+            self.assertIn("safe to switch", copy("--finish", "--replace"))
             self.assertEqual(contents(copy.target), contents(copy.source))
+
+    def test_a_subcommand_counts_as_a_write_and_a_long_wait_names_the_command(self) -> None:
+        source, proxy = self.beachd(), self.enterContext(Proxy((target := self.redis()).socket))
+        copy = Copy(self, source, target, True, proxy.socket)
+        source("XGROUP", "CREATE", "jobs", "group", 0, "MKSTREAM")
+        proxy.before(b"EXISTS", lambda: source("XGROUP", "SETID", "jobs", "group", "5-0"))
+        self.assertRegex(copy(code=1), "do not switch.*xgroup")
+        run = copy.start("--finish")
+        wait_until("the copy names the key", lambda: source("INCR", "busy") and "write was to 'busy'" in run.output())
+        self.assertIn("has run the command incr", run.output())
+        run.await_state("finished")
+
+    def test_a_key_that_exceeds_a_limit_of_redis_is_named(self) -> None:
+        source, target = self.beachd(), self.redis("redis", "--proto-max-bulk-len", "1mb")
+        source("SET", "large", self.random.randbytes(2 << 20))
+        copy = Copy(self, source, target, back=True)
+        self.assertRegex(copy(code=2), "'large'.*proto-max-bulk-len")
+        target("CONFIG", "SET", "proto-max-bulk-len", "3mb")
+        self.assertIn("safe to switch", copy())
+
+    def test_a_user_who_sees_only_some_keys_is_refused(self) -> None:
+        users = self.work / "users.acl"
+        users.write_text("user default on nopass ~* &* +@all\nuser shop on >secret ~cart:* ~key ~beach-* &* +@all\n")
+        source, target = self.beachd("source", "--aclfile", users), self.beachd()
+        source("MSET", "cart:1", 1, "order:1", 1)
+        for words in (["copy"], ["copy", "--finish"], ["compare"]):
+            command = ["--connect", target.socket, *words, source.socket, "--source-user", "shop"]
+            self.assertIn("may read all keys", self.beach(*command, code=2, password="secret"))
+
+    def test_the_writes_of_an_application_that_has_switched_too_early_are_kept(self) -> None:
+        source, target = self.beachd(), self.redis()
+        proxy = self.enterContext(Proxy(target.socket))
+        copy = Copy(self, source, target, True, proxy.socket)
+        source("SET", "balance", "old")
+        run = copy.live()
+        target("SET", "balance", "new")
+        source("CLIENT", "KILL", "TYPE", "pubsub")
+        wait_until("the copy has acted", lambda: run.process.poll() or run.states().count("caught_up") > 1)
+        self.assertEqual(target("GET", "balance"), b"new")
+        self.assertRegex(copy("--finish", code=2), "another client has written.*--detach.*--replace")
+        self.assertEqual(target("GET", "balance"), b"new")
+
+        proxy.before(b"SCAN", lambda: target("SET", "order", 1))
+        self.assertIn("do not switch", copy("--finish", "--replace", code=1))
+        copy("--finish", code=2)
+        copy("--detach")
+        self.assertEqual(sorted(target("KEYS", "*")), [b"balance", b"order"])
 
     def test_a_run_that_was_taken_over_cannot_write_to_redis(self) -> None:
         source, target = self.beachd(), self.redis()
@@ -198,7 +252,7 @@ class LiveCopyTest(MigrationTest):
             source("SET", "key", "new")
             said.append(Copy(self, source, target, back=True)("--finish"))
 
-        proxy.before(b"RESTORE", finish)
+        proxy.before(b"ABSTTL", finish)
         source("SET", "key", "old")
         self.assertEqual(run.process.wait(), 5, run.output())
         self.assertIn("safe to switch", said[0])
@@ -239,6 +293,18 @@ class LiveCopyTest(MigrationTest):
                 copy.live("--replace")
             copy.await_write()
 
+    def test_a_server_that_restarts_without_its_data_does_not_empty_the_copy(self) -> None:
+        source, target = self.beachd(), self.redis()
+        source("MSET", *range(200))
+        copy = Copy(self, source, target, back=True)
+        copy.live().kill()
+        source.kill()
+        shutil.rmtree(self.work / "beachd")
+        source.start()
+        source("SET", "first", 1)
+        self.assertIn("no longer has the history", copy("--finish", code=2))
+        self.assertEqual(target("EXISTS", *range(0, 200, 2)), 100)
+
     def test_the_copy_continues_from_a_replica_that_has_taken_over(self) -> None:
         (port,) = free_ports(1)
         primary, beachd = self.redis("primary", "--bind", "127.0.0.1", "--port", port), self.beachd()
@@ -257,7 +323,8 @@ class LiveCopyTest(MigrationTest):
         self.assertEqual(contents(beachd), contents(replica))
 
     def test_a_service_that_refuses_config_is_told_what_to_set(self) -> None:
-        source, target = self.redis("acl", *"--user default on nopass ~* &* +@all -config|set".split()), self.beachd()
+        source = self.redis("acl", "--user", "default", "on", "nopass", "~*", "&*", "+@all", "-config|set")
+        target = self.beachd()
         said = Copy(self, source, target, back=False)("--live", code=2)
         self.assertIn(f"set {EVENTS} to 'EA'", said)
         self.assertNotIn("yourself", said)
@@ -287,7 +354,22 @@ class LiveCopyTest(MigrationTest):
         for i in range(100):
             source("SET", i, self.random.randbytes(30_000), "EX", 100_000)
         target("CONFIG", "SET", "maxmemory", int(target.info("used_memory")) + 2_500_000)
-        self.assertRegex(Copy(self, source, target, back=True)(code=1), "do not switch: .*raise its maxmemory")
+        proxy = self.enterContext(Proxy(target.socket))
+        copy = Copy(self, source, target, True, proxy.socket)
+        run = copy.start()
+        # Redis refuses a batch if it cannot evict enough for it.
+        self.assertIn(run.process.wait(), (1, 2))
+        self.assertIn("maxmemory", run.output())
+
+        def evict_all() -> None:
+            target("CONFIG", "SET", "maxmemory", 1)
+            wait_until("Redis has evicted the keys", lambda: target("DBSIZE") == 1)
+            target("CONFIG", "SET", "maxmemory", 0)
+
+        target("CONFIG", "SET", "maxmemory", 0)
+        self.assertIn("safe to switch", copy())
+        proxy.before(b"EXISTS", evict_all)
+        self.assertRegex(copy("--replace", code=1), "do not switch: .*raise its maxmemory")
 
     def test_the_job_of_an_open_receipt_goes_back_too(self) -> None:
         source, target = self.beachd("beachd", "--job-queues", "key:jobs", "--job-queues-hold", "4s"), self.redis()
