@@ -18,6 +18,10 @@ inline Words CeleryRecord(const std::string& tag, const std::string& key = "unac
   return {"HSET", key, tag, "[" + CeleryTask(tag) + R"(, "", "mail"])"};
 }
 
+inline Words RqRecord(const std::string& id, const std::string& prefix = "") {
+  return {"HSET", prefix + "rq:job:" + id, "started_at", "2027", "status", "started"};
+}
+
 inline std::string SidekiqJob(const std::string& args = "1") {
   return R"({"retry":true,"args":[)" + args + R"(],"class":"Send","jid":"5f1d"})";
 }

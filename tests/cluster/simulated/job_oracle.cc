@@ -196,7 +196,7 @@ std::string JobOracle::Record(Worker& worker, const Jobs& jobs) {
                     ElementOf(Style::kResque, job)));
   }
   return AskUntilFailure(*worker.client,
-                         fmt::format("MULTI\nZADD {0}rq:wip:w 1 {1}:{2}\n"
+                         fmt::format("MULTI\nHSET {0}rq:job:{1} status started name {2}\n"
                                      "LREM {0}rq:queue:work:list:intermediate 1 {1}\nEXEC",
                                      worker.tag, job, name));
 }

@@ -29,8 +29,8 @@ std::vector<RecordedJob> RecordedJobs() {
   return {
       {"mail", CeleryTask("t1"), CeleryRecord("t1")},
       {"app:mail", CeleryTask("t2", std::string(20'000, 'x')), CeleryRecord("t2", "app:unacked")},
-      {"rq:queue:a", "id", {"ZADD", "rq:wip:a", "1", "id:execution"}},
-      {"app:rq:queue:a", "old:id", {"zadd", "app:rq:wip:a", "1", "old:id"}},
+      {"rq:queue:a", "id", RqRecord("id")},
+      {"app:rq:queue:a", "old:id", RqRecord("old:id", "app:")},
       {"resque:queue:mail", ResqueJob(), ResqueRecord(ResqueJob()), true},
       {"app:queue:mail", large, ResqueRecord(large, "app:"), true}};
 }
@@ -40,7 +40,7 @@ RespClient Take(SimServer& sim, const std::string& queue, const std::string& ele
   RespClient worker = sim.Connect();
   worker.Ask("SELECT " + database);
   EXPECT_EQ(worker.AskWords({"RPUSH", queue, element}), "1");
-  EXPECT_TRUE(worker.AskWords({"LPOP", queue}) == '"' + element + '"');
+  EXPECT_TRUE(worker.AskWords({"BLPOP", queue, "1"}).ends_with('"' + element + "\"]"));
   return worker;
 }
 
@@ -109,13 +109,14 @@ SIM_TEST(PoppedElementsTest, OtherWritesEndNoReceipt) {
   workers.push_back(Take(*this, "rq:queue:a", "id"));
   for (int i = 0; i < 2; ++i) workers.push_back(Take(*this, "resque:queue:mail", ResqueJob()));
   Ask("SET text:unacked 1");
-  for (const Words& write : std::vector<Words>{CeleryRecord("another"),
-                                               CeleryRecord("t", "results"),
-                                               CeleryRecord("t", "text:unacked"),
-                                               {"ZADD", "rq:wip:a", "XX", "1", "id:heartbeat"},
-                                               {"ZADD", "rq:finished:a", "1", "id"},
-                                               {"ZADD", "app:rq:wip:a", "1", "id:1"},
-                                               ResqueRecord(ResqueJob())}) {  // Two jobs are equal.
+  for (const Words& write :
+       std::vector<Words>{CeleryRecord("another"),
+                          CeleryRecord("t", "results"),
+                          CeleryRecord("t", "text:unacked"),
+                          {"ZADD", "rq:wip:a", "1", "id:before-the-fork"},
+                          {"HSET", "rq:job:id", "status", "queued", "started", "status"},
+                          RqRecord("id", "app:"),
+                          ResqueRecord(ResqueJob())}) {  // Two jobs are equal.
     Connect().AskWords(write);
     ASSERT_EQ(service().jobs.confirmed, 0u) << write[1];
   }
@@ -135,6 +136,20 @@ SIM_TEST(PoppedElementsTest, ACloseConfirmsNoJobThatItsLibraryWouldHaveRecorded)
   Pass(kUntilReturnMs);
   for (const RecordedJob& each : RecordedJobs())
     EXPECT_EQ(Ask("LLEN " + each.queue), each.close_confirms ? "0" : "1") << each.queue;
+}
+
+// An operator drops or moves jobs with redis-cli, which sends no QUIT.
+SIM_TEST(PoppedElementsTest, ACloseConfirmsAPopThatDoesNotBlockAndLeavesTheWorkersProtected) {
+  for (const RecordedJob& each : RecordedJobs()) {
+    Connect().AskWords({"RPUSH", each.queue, each.job});
+    Ask("RPOP " + each.queue);
+  }
+  Pass(kUntilReturnMs);
+  EXPECT_EQ(Ask("DBSIZE"), "0");
+  Take(*this, "mail", CeleryTask("t"));
+  Ask("RPUSH rq:queue:a id\nLMOVE rq:queue:a rq:queue:a:intermediate LEFT RIGHT");
+  Pass(kUntilReturnMs);
+  EXPECT_EQ(Ask("LLEN mail\nLLEN rq:queue:a"), "1, 1");
 }
 
 SIM_TEST(PoppedElementsTest, ACloseConfirmsTheTasksOfAQueueWhileItsWorkersRecordNothing) {
@@ -168,7 +183,7 @@ SIM_TEST(PoppedElementsTest, AWorkerThatAlternatesBetweenQueuesConfirmsWithEachP
 SIM_TEST(PoppedElementsTest, AJobThatRqHasMovedReturnsFromItsIntermediateQueue) {
   Ask("RPUSH rq:queue:a started lost next");
   const std::string move = "BLMOVE rq:queue:a rq:queue:a:intermediate LEFT RIGHT 1";
-  Ask(move + "\nZADD rq:wip:a 1 started:1");
+  Ask(move + "\nHSET rq:job:started status started");
   Ask(move);
   Pass(kUntilReturnMs);
   EXPECT_EQ(Ask("LRANGE rq:queue:a 0 -1\nLRANGE rq:queue:a:intermediate 0 -1"),

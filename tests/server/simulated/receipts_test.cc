@@ -301,7 +301,7 @@ SIM_TEST(ReceiptsTest, ACloseLeavesOnlyTheJobThatRqHasNotStarted) {
     RespClient worker = Connect();
     for (const std::string job : jobs) {
       worker.Ask("BLPOP rq:queue:a 1");
-      worker.Ask(job != "dropped" ? "MULTI\nZADD rq:wip:a 1 " + job + "\nEXEC"
+      worker.Ask(job != "dropped" ? "MULTI\nHSET rq:job:" + job + " status started\nEXEC"
                                   : "HGETALL rq:job:x");
     }
   }
@@ -309,15 +309,15 @@ SIM_TEST(ReceiptsTest, ACloseLeavesOnlyTheJobThatRqHasNotStarted) {
   EXPECT_EQ(Ask("LRANGE rq:queue:a 0 -1"), R"(["dropped"])");
 }
 
-SIM_TEST(ReceiptsTest, OnlyAZaddToItsRegistryStartsAJobOfRqAndALaterResetDoesNotMatter) {
+SIM_TEST(ReceiptsTest, OnlyItsStatusStartsAJobOfRqAndALaterResetDoesNotMatter) {
   const struct {
     const char *request, *trusts_close;
     bool confirms;
-  } kCases[] = {{"ZADD rq:wip:a 1 job", "yes", true},
-                {"zadd rq:wip:a 1 job", "yes", true},
-                {"ZADD rq:wip:a 1 job", "no", true},
-                {"ZREM rq:wip:a job", "yes", false},
-                {"ZADD rq:finished:a 1 job", "yes", false}};
+  } kCases[] = {{"HSET rq:job:job status started", "yes", true},
+                {"hset rq:job:job status started", "yes", true},
+                {"HSET rq:job:job status started", "no", true},
+                {"ZADD rq:wip:a 1 job", "yes", false},
+                {"HSET rq:job:job status queued", "yes", false}};
   for (const auto& [request, trusts_close, confirms] : kCases) {
     for (const bool resets : {false, true}) {
       Ask(std::string("CONFIG SET job-queues rq job-queues-trust-close ") + trusts_close);

@@ -28,8 +28,10 @@ void OpenReceipts::Add(ReceiptTicket ticket, std::size_t unsent) {
     if (popped_keys_.size() == kPoppedKeysMax) popped_keys_.erase(popped_keys_.begin());
     popped_keys_.push_back(hash);
   }
-  // A leader of release 0.5.0 does not say that RQ may close cleanly after it has dropped a job.
-  if (ticket.taker == ReceiptTicket::Taker::kPop && service::IsQueueOfRq(key))
+  // RQ may close cleanly after it has dropped a job. The leader does not say so for the LPOP of
+  // RQ's burst mode, and one of release 0.5.0 never does.
+  if (ticket.taker == ReceiptTicket::Taker::kPop && service::IsQueueOfRq(key) &&
+      jobs_.options.Get()->queues.Matches(key))
     ticket.trusts_close = false;
   if (ticket.trusts_close) ++trusting_close_;
   if (ticket.taker != ReceiptTicket::Taker::kRecorder) ++without_record_;
@@ -128,10 +130,11 @@ bool OpenReceipts::Sweep(Client client) {
 bool OpenReceipts::IsHeldLongEnough(const Entry& entry, std::uint32_t hold_seconds,
                                     std::uint64_t silence) const {
   const std::uint64_t age = loop_.now - entry.replied_at;
+  // However short the hold time is, the client must have been heard from well after the reply.
+  if (age < silence + kStopHoldSeconds * service::kSecond) return false;
   if (age >= std::min(entry.ticket.hold_seconds, hold_seconds) * service::kSecond) return true;
   // After the stop, a worker could no longer record its job, and would drop it.
-  return loop_.holds_pops && entry.ticket.taker != ReceiptTicket::Taker::kRecorder &&
-         age >= silence + kStopHoldSeconds * service::kSecond;
+  return loop_.holds_pops && entry.ticket.taker != ReceiptTicket::Taker::kRecorder;
 }
 
 void OpenReceipts::ConfirmHeld() {

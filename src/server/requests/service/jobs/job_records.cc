@@ -28,7 +28,9 @@ void JobRecords::Add(const Call& call, std::uint64_t number, std::string_view qu
 
 void JobRecords::Insert(std::uint64_t number, std::string_view queue, const ElementTraits& job) {
   const std::uint64_t identity = IdentityInDatabase(job.identity, DatabaseOf(queue));
-  if (!jobs_.emplace(number, Job{identity, Hash64(queue)}).second) return;
+  if (!jobs_.emplace(number, Job{identity, Hash64(queue), job.recording == Recording::kUsual})
+           .second)
+    return;
   by_identity_.emplace(identity, number);
   if (jobs_.size() > kReceiptsMax) Remove(jobs_.begin()->first);
 }
@@ -82,24 +84,21 @@ Status JobRecords::Load(const Call& call) {
 // ---- records ------------------------------------------------------------------------------------
 
 Status JobRecords::EndReceipt(Call& call) {
-  const std::optional<JobRecord> record = FindJobRecord(*call.command.spec, call.args);
-  if (!record) return OkStatus();
+  const std::optional<std::uint64_t> identity = FindJobRecord(*call.command.spec, call.args);
+  if (!identity) return OkStatus();
   RETURN_IF_ERROR(Load(call));
   const int database = call.command.database;
-  for (const std::uint64_t identity : *record) {
-    ASSIGN_OR_RETURN(const std::optional<std::uint64_t> number,
-                     FindOnlyReceipt(call, IdentityInDatabase(identity, database)));
-    if (!number) continue;
-    call.AfterCommit([this, number = *number, &node = call.service.jobs] {
-      // A few jobs that wait unread for the hold time do not show that the records have stopped.
-      constexpr int kMissesAfterRecord = 4;
-      if (const std::optional<Job> job = Remove(number))
-        SetMissesLeft(job->queue, kMissesAfterRecord);
-      node.confirmed.Add();
-    });
-    return call.Delete(types::ReceiptKey(database, *number));
-  }
-  return OkStatus();
+  ASSIGN_OR_RETURN(const std::optional<std::uint64_t> number,
+                   FindOnlyReceipt(call, IdentityInDatabase(*identity, database)));
+  if (!number) return OkStatus();
+  call.AfterCommit([this, number = *number, &node = call.service.jobs] {
+    // A few jobs that wait unread for the hold time do not show that the records have stopped.
+    constexpr int kMissesAfterRecord = 4;
+    if (const std::optional<Job> job = Remove(number); job && job->shows_setting)
+      SetMissesLeft(job->queue, kMissesAfterRecord);
+    node.confirmed.Add();
+  });
+  return call.Delete(types::ReceiptKey(database, *number));
 }
 
 Result<std::optional<std::uint64_t>> JobRecords::FindOnlyReceipt(Call& call,
@@ -133,7 +132,7 @@ bool JobRecords::IsExpected(std::string_view queue, const ElementTraits& job) co
 
 void JobRecords::NoteConfirmed(std::uint64_t number) {
   const std::optional<Job> job = Remove(number);
-  if (!job) return;
+  if (!job || !job->shows_setting) return;
   const auto found = misses_left_.find(job->queue);
   SetMissesLeft(job->queue, found == misses_left_.end() ? 0 : std::max(found->second - 1, 0));
 }

@@ -48,6 +48,7 @@ class JobRecords {
   struct Job {
     std::uint64_t identity;  // It includes the database.
     std::uint64_t queue;     // a hash of the engine key
+    bool shows_setting;      // true if its record, or the lack of one, shows whether records are on
   };
 
   void Insert(std::uint64_t number, std::string_view queue, const ElementTraits& job);

@@ -1,6 +1,7 @@
 #include "service/jobs/libraries.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <iterator>
 
@@ -148,9 +149,9 @@ std::optional<ElementTraits> RecognizeCelery(const ExaminedElement& element) {
 }
 
 // HSET unacked TAG MESSAGE. The key may have a prefix, and users often append a name to it.
-std::optional<JobRecord> RecordOfCelery(Arguments args) {
+std::optional<std::uint64_t> RecordOfCelery(Arguments args) {
   if (args.size() != 4 || args[1].find("unacked") == std::string_view::npos) return std::nullopt;
-  return JobRecord{IdentityOfJob("celery", args[2])};
+  return IdentityOfJob("celery", args[2]);
 }
 
 std::optional<ElementTraits> RecognizeRq(const ExaminedElement& element) {
@@ -160,15 +161,17 @@ std::optional<ElementTraits> RecognizeRq(const ExaminedElement& element) {
                        Recording::kAlways};
 }
 
-// ZADD rq:wip:NAME SCORE ID:EXECUTION. RQ 1 writes only the ID, which may contain a colon. A
-// heartbeat has the option XX, and starts no job.
-std::optional<JobRecord> RecordOfRq(Arguments args) {
-  if (args.size() != 4) return std::nullopt;
-  const std::optional<std::string_view> prefix = KeyPrefixBefore(ClientKey(args[1]), "rq:wip:");
-  if (!prefix) return std::nullopt;
-  const std::string_view member = args[3];
-  return JobRecord{IdentityOfJob(*prefix, member),
-                   IdentityOfJob(*prefix, member.substr(0, HeadOf(member).rfind(':')))};
+// HSET rq:job:ID ... status started ... is the last write before the job runs. RQ enters the job
+// into rq:wip:NAME earlier, but it then forks, and marks the job as failed if the server is gone.
+std::optional<std::uint64_t> RecordOfRq(Arguments args) {
+  constexpr std::string_view kJob = "rq:job:";
+  const std::string_view key = ClientKey(args[1]);
+  const std::optional<std::string_view> prefix = KeyPrefixBefore(key, kJob);
+  for (std::size_t i = 2; prefix && i + 1 < args.size(); i += 2) {
+    if (args[i] == "status" && args[i + 1] == "started")
+      return IdentityOfJob(*prefix, key.substr(prefix->size() + kJob.size()));
+  }
+  return std::nullopt;
 }
 
 std::optional<ElementTraits> RecognizeSidekiq(const ExaminedElement& element) {
@@ -190,7 +193,7 @@ std::optional<ElementTraits> RecognizeResque(const ExaminedElement& element) {
 }
 
 // SET resque:worker:NAME {"queue":...,"run_at":...,"payload":JOB}
-std::optional<JobRecord> RecordOfResque(Arguments args) {
+std::optional<std::uint64_t> RecordOfResque(Arguments args) {
   constexpr std::string_view kPayload = "\"payload\":";
   if (args.size() != 3 || !args[2].starts_with("{\"queue\":")) return std::nullopt;
   const std::optional<std::string_view> prefix = KeyPrefixBefore(ClientKey(args[1]), "worker:");
@@ -199,7 +202,7 @@ std::optional<JobRecord> RecordOfResque(Arguments args) {
   std::string_view job = args[2].substr(at + kPayload.size());
   job.remove_suffix(1);
   if (job.starts_with(' ')) job.remove_prefix(1);
-  return JobRecord{IdentityOfJob(*prefix, job)};
+  return IdentityOfJob(*prefix, job);
 }
 
 struct QueueLibrary {
@@ -207,12 +210,12 @@ struct QueueLibrary {
   std::array<std::string_view, 3> usual_keys = {};  // Celery's queues have no common pattern.
   std::optional<ElementTraits> (*recognize)(const ExaminedElement&) = nullptr;
   std::string_view record_command = {};
-  std::optional<JobRecord> (*find_record)(Arguments) = nullptr;
+  std::optional<std::uint64_t> (*find_record)(Arguments) = nullptr;
 };
 
 // The first row that recognizes an element decides. Huey's jobs are opaque.
 constexpr QueueLibrary kQueueLibraries[] = {
-    {"rq", {"rq:queue:*"}, RecognizeRq, "zadd", RecordOfRq},
+    {"rq", {"rq:queue:*"}, RecognizeRq, "hset", RecordOfRq},
     {"celery", {}, RecognizeCelery, "hset", RecordOfCelery},
     {"sidekiq", {"queue:*", "schedule", "retry"}, RecognizeSidekiq},
     {"resque", {"resque:queue:*"}, RecognizeResque, "set", RecordOfResque},
@@ -235,9 +238,10 @@ bool IsQueueOfRq(std::string_view client_key) {
   return KeyPrefixBefore(client_key, "rq:queue:").has_value();
 }
 
-std::optional<JobRecord> FindJobRecord(const CommandSpec& spec, Arguments args) {
+std::optional<std::uint64_t> FindJobRecord(const CommandSpec& spec, Arguments args) {
   for (const QueueLibrary& library : kQueueLibraries) {
-    if (spec.name == library.record_command) return library.find_record(args);
+    if (spec.name != library.record_command) continue;
+    if (const std::optional<std::uint64_t> identity = library.find_record(args)) return identity;
   }
   return std::nullopt;
 }

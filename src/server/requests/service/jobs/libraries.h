@@ -4,7 +4,6 @@
 // Thread safety: all functions are thread-safe.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -48,9 +47,8 @@ inline constexpr std::string_view kRqIntermediateSuffix = ":intermediate";
 // The keys in the arguments of the next three functions may have the prefix of their database.
 // REQUIRES: `args` fits the command's arity.
 
-// Returns the identities that the recorded job may have, or nullopt if the request is no record.
-using JobRecord = std::array<std::uint64_t, 2>;
-std::optional<JobRecord> FindJobRecord(const CommandSpec& spec, Arguments args);
+// Returns the identity of the recorded job, or nullopt if the request is no record.
+std::optional<std::uint64_t> FindJobRecord(const CommandSpec& spec, Arguments args);
 inline bool IsJobRecord(const CommandSpec& spec, Arguments args) {
   return FindJobRecord(spec, args).has_value();
 }

@@ -38,11 +38,14 @@ bool TakenJobs::Admit(std::string_view element) {
   const std::string_view key = ClientKey(queue_);
   ElementTraits traits = Recognize(key, type_, element);
   if (is_selected_) traits.kind = ElementKind::kJob;
+  // Workers wait for their jobs, or move them. Another pop comes from an operator or a tool.
+  const CommandSpec& spec = *call_.command.spec;
+  const bool blocks = spec.timeout != Timeout::kNone;
+  if (!blocks && spec.name != "lmove") traits.recording = Recording::kUnexpected;
   traits_ = elements_ == 0 ? traits : ElementTraits{std::min(traits_.kind, traits.kind)};
   if (traits_.kind != ElementKind::kOpaque) return true;
   // Most such keys are locks. Only a user of Huey or of the option may want to select one.
-  if (call_.command.spec->timeout != Timeout::kNone &&
-      (call_.shard().job_options.selects_keys() || key.starts_with("huey.")))
+  if (blocks && (call_.shard().job_options.selects_keys() || key.starts_with("huey.")))
     call_.service.jobs.NoteUnmatched(key);
   return false;
 }
