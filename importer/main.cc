@@ -14,6 +14,7 @@
 #include "importer/files.h"
 #include "importer/import.h"
 #include "importer/settings.h"
+#include "io/private_files.h"
 #include "tools/cli/exit_code.h"
 
 namespace beachdb::importer {
@@ -107,6 +108,7 @@ int ExitCodeFor(Code code) {
 }  // namespace beachdb::importer
 
 int main(int argc, char** argv) {
+  beachdb::HideNewFilesFromOthers();
   const beachdb::Status status = beachdb::importer::Run(argc, argv);
   if (status.ok()) return 0;
   beachdb::importer::Say(status.error().message());

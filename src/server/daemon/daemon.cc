@@ -30,6 +30,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "daemon/access/existing_files.h"
 #include "daemon/access/exposure.h"
 #include "daemon/access/load_access.h"
 #include "daemon/config.h"
@@ -46,6 +47,7 @@
 #include "inspector/page.h"
 #include "io/lane_priority.h"
 #include "io/posix_error.h"
+#include "io/private_files.h"
 #include "server_base/standalone_log.h"
 #include "service/auth/access_directives.h"
 #include "service/directives/directive_table.h"
@@ -240,6 +242,7 @@ class Daemon {
     if (const std::string line = DescribeLimits(settings_, limits_); !line.empty())
       logger().Info(line);
     ReportOnConfiguration();
+    HideExistingFilesFromOthers(settings_, logger());
     // Start the HTTP server before opening the database, so that health probes are answered during
     // a long recovery.
     server_.ReplaceAccess(access);
@@ -247,11 +250,15 @@ class Daemon {
     if (KeepsHttpClosed(settings_, access)) settings_.http_port = service::kPortOff;
     ASSIGN_OR_RETURN(auto http_listeners,
                      ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
-    const std::string page =
-        http_listeners.empty()
-            ? ""
-            : inspector::PageUrl(access.tls ? "https" : "http", http_listeners.front()->address());
-    RETURN_IF_ERROR(http_.Start(std::move(http_listeners), access.tls));
+    std::string token;
+    if (NeedsHttpToken(settings_)) {
+      ASSIGN_OR_RETURN(token, service::GeneratePassword(kTokenDigits));
+    }
+    const std::string page = http_listeners.empty()
+                                 ? ""
+                                 : inspector::PageUrl(access.tls ? "https" : "http",
+                                                      http_listeners.front()->address(), token);
+    RETURN_IF_ERROR(http_.Start(std::move(http_listeners), access.tls, token));
     std::vector<std::unique_ptr<net::Listener>> sentinel_listeners;
     if (settings_.cluster != service::kClusterOff) {
       ASSIGN_OR_RETURN(sentinel_listeners,
@@ -320,6 +327,7 @@ class Daemon {
   const Logger& logger() { return server_.service().logger; }
 
  private:
+  static constexpr std::size_t kTokenDigits = 32;
   static constexpr std::uint64_t kReleaseInterval = 2 * service::kSecond;
 
   std::uint64_t AccountedMemory() {
@@ -476,6 +484,7 @@ Result<int> RunInvocation(std::string_view program, const std::vector<std::strin
     return Print(SettingsAsToml(settings));
   }
 
+  HideNewFilesFromOthers();
   RETURN_IF_ERROR(CheckLogFile(settings.log_file));
   PrepareProcess();
   BackgroundProcess background;

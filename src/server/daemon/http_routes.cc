@@ -17,6 +17,7 @@
 #include "beachdb/result.h"
 #include "commands/command_runner.h"
 #include "commands/keys/key_scan.h"
+#include "daemon/access/exposure.h"
 #include "inspector/page.h"
 #include "inspector/routes.h"
 #include "protocol/reply.h"
@@ -37,6 +38,9 @@ namespace beachdb::server {
 namespace {
 
 constexpr const char* kLoginNeeded = "authentication required: send a valid user name and password";
+constexpr const char* kTokenNeeded =
+    "this server has only a Unix socket, so HTTP needs a password or the token: use the address "
+    "of the inspector from the server's log, or log in as a user with a password";
 constexpr std::string_view kKeyPath = "/v1/keys/";
 constexpr const char* kIndex =
     "/health\n/ready\n/metrics\n/status\n/v1/keys/KEY?db=\n/v1/"
@@ -310,6 +314,13 @@ bool IsCrossSite(const service::Service& service, const HttpRequest& request) {
   return !secured && service.settings.insecure == 0 && HasForeignHost(request);
 }
 
+// REQUIRES: the request has logged in as the user.
+bool HasShownSecret(const HttpRequest& request, const service::User& user) {
+  const bool has_password = !user.password_hash.empty() || !user.password_digests.empty();
+  return request.has_token || !request.certified_name.empty() ||
+         (has_password && !user.accepts_any_password);
+}
+
 bool IsPublicPath(std::string_view path) {
   return path == "/" || path == "/health" || path == "/ready";
 }
@@ -413,6 +424,9 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request,
   if (!reader.LogIn()) return HttpError(401, kLoginNeeded);
   const service::User* const user = reader.user();
   if (user == nullptr) return HttpError(401, kLoginNeeded);
+  // The metrics hold no text of users.
+  if (NeedsHttpToken(service.settings) && !HasShownSecret(request, *user) && path != "/metrics")
+    return HttpError(403, kTokenNeeded);
   if (path.starts_with(inspector::kApiPath))
     return Inspect(service, *user, request, samples, archive);
   if (path == "/metrics" || path == "/status") {

@@ -18,6 +18,7 @@
 #include "base/try.h"
 #include "objects/open_store.h"
 #include "tools/beach/backup_commands.h"
+#include "tools/beach/database.h"
 #include "tools/beach/remote.h"
 #include "tools/cli/consent.h"
 
@@ -49,6 +50,7 @@ Outcome RotateArchiveKeys(const Common& common, const BackupArguments& arguments
   ASSIGN_OR_RETURN(const archive::KeyFile file, ReadKeyFile(arguments.key_file));
   ASSIGN_OR_RETURN(const std::unique_ptr<objects::ObjectStore> store,
                    objects::OpenStore(arguments.repository, SystemEnvironment()));
+  NoteOtherOwner(arguments.repository);
   ASSIGN_OR_RETURN(const archive::KeyRotation done, archive::RotateKeys(*store, file, removal));
   if (common.json) {
     console.WriteLine(

@@ -47,7 +47,8 @@ Result<DatabaseUse> OpenToRead(const Common& common);
 // the text is decoded from hex digits.
 Result<std::string> ArgumentBytes(const Common& common, const std::string& text);
 
-// Prints a note if root is about to create files in a directory of another user.
+// Call this before creating files in a directory. If root does so in that of another user, the
+// function prints a note, and gives the new files the group of the directory.
 void NoteOtherOwner(const std::string& directory);
 
 }  // namespace beachdb::tools

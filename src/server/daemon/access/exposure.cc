@@ -67,11 +67,31 @@ Status CheckExposure(const service::Settings& settings, const Access& access) {
       " anybody could read everything; set requirepass, or bind only to loopback");
 }
 
+Status CheckPeerExposure(const service::Settings& settings, const Access& access) {
+  if (!access.peers.secret.empty() || access.peers.tls_server) return OkStatus();
+  const auto is_open_admin = [](const service::User& user) {
+    return user.is_anonymous() && user.admin;
+  };
+  if (AdmitsStrangers(settings, access) &&
+      (access.users.empty() || std::ranges::any_of(access.users, is_open_admin)))
+    return OkStatus();
+  return service::InvalidArgument(
+      "a cluster with a login needs peer-secret-file or peer-ca, because every local account could "
+      "otherwise join through peer-port and read or change all data: create a secret with "
+      "(umask 077; openssl rand -hex 32 > peer-secret), stop all nodes, and start each with "
+      "--peer-secret-file peer-secret");
+}
+
 bool KeepsHttpClosed(const service::Settings& settings, const Access& access) {
   const service::AccessSettings& given = settings.access;
   return given.protected_mode.has_value() && !given.is_http_port_given && settings.insecure == 0 &&
          AdmitsStrangers(settings, access) &&
          (given.protected_mode == false || !ExposedHost(settings).empty());
+}
+
+bool NeedsHttpToken(const service::Settings& settings) {
+  return settings.port == service::kPortOff && settings.plain_port == service::kPortOff &&
+         settings.insecure == 0 && !service::RequiresClientCertificates(settings);
 }
 
 bool IsDeniedByProtectedMode(const service::Service& service, const net::Stream& stream) {

@@ -19,9 +19,14 @@ bool NeedsNoPassword(const Access& access);
 // Returns an error if strangers would get access although the settings do not ask for that, or
 // although the environment suggests that a password was intended.
 Status CheckExposure(const service::Settings& settings, const Access& access);
+// Returns an error if anybody could join the cluster, although not everybody is an admin.
+Status CheckPeerExposure(const service::Settings& settings, const Access& access);
 // Returns whether the HTTP port must stay closed, because protected-mode concerns only Redis's
 // port.
 bool KeepsHttpClosed(const service::Settings& settings, const Access& access);
+// Returns whether only the permissions of the Unix socket keep other accounts out. An HTTP request
+// without a login then needs the token from the log.
+bool NeedsHttpToken(const service::Settings& settings);
 // Returns whether protected mode refuses this TCP connection.
 bool IsDeniedByProtectedMode(const service::Service& service, const net::Stream& stream);
 

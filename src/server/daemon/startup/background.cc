@@ -56,6 +56,9 @@ Status BackgroundProcess::WritePidFile(const std::string& path) {
   const bool written = file >= 0 && WriteBlocking(file, std::to_string(::getpid()) + "\n");
   const int error = errno;
   if (file >= 0) {
+    // The file holds no secret, and monitors of other accounts read it.
+    if (struct stat about{}; ::fstat(file, &about) == 0 && S_ISREG(about.st_mode))
+      ::fchmod(file, (about.st_mode & ACCESSPERMS) | S_IROTH);
     ::close(file);
     pid_file_ = path;
   }

@@ -29,6 +29,7 @@ struct HttpRequest {
   // The request's deadline on the monotonic clock. If it is 0, the deadline is the current time
   // plus the server option `deadline`.
   std::uint64_t deadline = 0;
+  bool has_token = false;  // whether the path began with the server's token, which `path` lacks
 
   bool is_read() const { return method == "GET" || method == "HEAD"; }
   // Returns a parameter of the query, or `otherwise` if it is absent or empty.

@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include <openssl/crypto.h>
+
 #include "base/try.h"
 #include "service/errors.h"
 #include "service/time_units.h"
@@ -21,13 +23,22 @@ HttpResponse CertificateRefusal(const Error& reason) {
                             reason.message());
 }
 
+void TakeToken(std::string_view token, HttpRequest& request) {
+  std::string& path = request.path;
+  const std::size_t end = 1 + token.size();
+  request.has_token = !token.empty() && path.size() > end && path[end] == '/' &&
+                      CRYPTO_memcmp(&path[1], token.data(), token.size()) == 0;
+  if (request.has_token) path.erase(0, end);
+}
+
 }  // namespace
 
 Status HttpServer::Start(std::vector<std::unique_ptr<net::Listener>> listeners,
-                         std::optional<net::TlsContext> tls) {
+                         std::optional<net::TlsContext> tls, std::string token) {
   if (listeners.empty()) return OkStatus();
   listeners_ = std::move(listeners);
   tls_ = std::move(tls);
+  token_ = std::move(token);
   ASSIGN_OR_RETURN(poller_, network_.NewPoller());
   RETURN_IF_ERROR(WatchListeners({.read = true}));
   const auto run = std::bind_front(&HttpServer::RunJob, this);
@@ -118,6 +129,7 @@ void HttpServer::Settle(std::uint64_t id) {
 }
 
 void HttpServer::Dispatch(std::uint64_t id, HttpConnection& connection, const HttpJobRef& job) {
+  TakeToken(token_, job->request);
   const HttpRequest& request = job->request;
   if (!database_open_ && request.path != "/health")
     return connection.Answer(HttpError(503, "the server is starting: it is opening its database"));

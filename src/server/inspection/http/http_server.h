@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/mutex.h"
@@ -38,9 +39,11 @@ class HttpServer {
   ~HttpServer() { Stop(); }
 
   // Begins to serve. Until NoteDatabaseOpen is called, /health answers 200 and the other paths 503.
-  // To change the certificates, call TlsContext::Replace on any copy of `tls`.
+  // To change the certificates, call TlsContext::Replace on any copy of `tls`. With a `token`,
+  // every path is also served below /TOKEN, and the site learns whether a request has used that
+  // prefix.
   Status Start(std::vector<std::unique_ptr<net::Listener>> listeners,
-               std::optional<net::TlsContext> tls);
+               std::optional<net::TlsContext> tls, std::string token = {});
   void NoteDatabaseOpen() { database_open_ = true; }
   // Closes all connections and waits for running requests. Call it before the database is closed.
   void Stop();
@@ -78,6 +81,7 @@ class HttpServer {
   // While the event thread is running, no other thread uses the following fields.
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::optional<net::TlsContext> tls_;
+  std::string token_;
   std::map<std::uint64_t, HttpConnection> connections_;
   std::uint64_t last_id_ = 0;
   std::uint64_t waiting_jobs_ = 0;

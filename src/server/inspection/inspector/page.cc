@@ -34,9 +34,10 @@ server::HttpResponse RedirectToPage() {
       .status = 302, .body = {}, .type = server::kPlainText, .headers = "Location: inspector/\r\n"};
 }
 
-std::string PageUrl(std::string_view scheme, net::Address address) {
+std::string PageUrl(std::string_view scheme, net::Address address, std::string_view token) {
   if (address.host == "0.0.0.0" || address.host == "::") address.host = "localhost";
-  return fmt::format("{}://{}{}", scheme, address.ToString(), kPagePath);
+  return fmt::format("{}://{}{}{}{}", scheme, address.ToString(), token.empty() ? "" : "/", token,
+                     kPagePath);
 }
 
 }  // namespace beachdb::inspector

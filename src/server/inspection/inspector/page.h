@@ -24,7 +24,7 @@ server::HttpResponse ServePage(const server::HttpRequest& request);
 // Returns a redirect to the page. REQUIRES: the request is for "/" or "/inspector".
 server::HttpResponse RedirectToPage();
 
-// Returns the address of the page on a server that listens on `address`.
-std::string PageUrl(std::string_view scheme, net::Address address);
+// Returns the address of the page on a server that listens on `address`, and may have a token.
+std::string PageUrl(std::string_view scheme, net::Address address, std::string_view token = {});
 
 }  // namespace beachdb::inspector

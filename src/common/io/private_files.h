@@ -1,0 +1,13 @@
+// Keeps the files of a program from the machine's other accounts. Only the server and the tools use
+// this header, because the umask of a program that embeds the library is not the library's concern.
+#pragma once
+
+#include <sys/stat.h>
+
+namespace beachdb {
+
+// Adds the rights of other accounts to the umask, and leaves those of the owner and the group.
+// REQUIRES: no other thread has been started.
+inline void HideNewFilesFromOthers() { ::umask(::umask(0) | S_IRWXO); }
+
+}  // namespace beachdb
