@@ -19,10 +19,10 @@ struct OtherWrites {
   std::uint64_t calls;
 };
 
-// A replica that has taken over has also counted the deletions of expired keys.
+// A replica that has taken over has also counted the deletions of expired keys and fields.
 bool IsUsedByCopy(std::string_view command, std::string_view info) {
   if (command.starts_with("function") || command == "restore" || command == "unlink" ||
-      command == "del" || command == "flushall")
+      command == "del" || command == "hdel" || command == "flushall")
     return true;
   return (command == "set" || command == "append" || command == "beach.import") && IsBeachd(info);
 }

@@ -49,7 +49,9 @@ std::vector<std::string> OtherMembersOf(std::string_view info) {
 }
 
 Result<WriteMark> MarkMember(const RedisSource& member, std::string_view cluster) {
-  ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(member));
+  // The writers are stopped while the copy waits for a node that hangs.
+  constexpr std::uint64_t kSilenceMs = 5000;
+  ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(member, kSilenceMs));
   ASSIGN_OR_RETURN(WriteMark mark, WriteMark::Take(connection));
   if (InfoField(mark.info, "raft_cluster") == cluster) return mark;
   return Error(Code::kInvalidArgument, connection.name() + " is not in the cluster");

@@ -1,5 +1,6 @@
 #include "tools/migrate/redis_connection.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <optional>
 
@@ -13,7 +14,8 @@
 
 namespace beachdb::tools {
 
-Result<RedisConnection> RedisConnection::Connect(const RedisSource& source) {
+Result<RedisConnection> RedisConnection::Connect(const RedisSource& source,
+                                                 std::uint64_t silence_ms) {
   constexpr std::uint16_t kDefaultPort = 6379;
   std::string_view text = source.address;
   const bool is_tls_url = text.starts_with("rediss://");
@@ -32,14 +34,15 @@ Result<RedisConnection> RedisConnection::Connect(const RedisSource& source) {
     ASSIGN_OR_RETURN(tls,
                      net::TlsContext::ForClient({source.tls_cert, source.tls_key, source.tls_ca}));
   }
-  auto stream = net::BlockingStream::Connect(net::PosixNetwork(), address, tls ? &*tls : nullptr,
-                                             10 * service::kSecond);
+  auto stream = net::BlockingStream::Connect(
+      net::PosixNetwork(), address, tls ? &*tls : nullptr,
+      std::min<std::uint64_t>(10 * service::kSecond, silence_ms * service::kMillisecond));
   if (!stream.ok()) {
     return Error(Code::kIoError,
                  fmt::format("cannot reach {}: {}", source.product, stream.error().message()));
   }
   RedisConnection connection(fmt::format("{} at {}", source.product, address.ToString()),
-                             *std::move(stream));
+                             *std::move(stream), silence_ms);
 
   const char* const password =
       source.password ? source.password->c_str() : std::getenv("BEACH_SOURCE_PASSWORD");
@@ -49,7 +52,7 @@ Result<RedisConnection> RedisConnection::Connect(const RedisSource& source) {
   const bool has_login = login.size() > 2 || !login.back().empty();
   const Result<Answer> greeted = connection.Ask(has_login ? login : Client::Words{"PING"});
   if (greeted.ok()) return connection;
-  if (tls || greeted.error().code() != Code::kIoError) return greeted.error();
+  if (tls || source.password || greeted.error().code() != Code::kIoError) return greeted.error();
   return Error(Code::kIoError, greeted.error().message() + " (if it needs TLS, use --source-tls)");
 }
 
@@ -92,7 +95,7 @@ Status RedisConnection::Send(std::span<const Client::Words> requests) {
     }
   }
   for (std::string_view unsent = bytes; !unsent.empty();) {
-    const Status sent = stream_.Exchange(unsent, received_, kSilenceMsMax * service::kMillisecond);
+    const Status sent = stream_.Exchange(unsent, received_, silence_ms_ * service::kMillisecond);
     if (!sent.ok()) return Lost(sent.error());
   }
   return OkStatus();
@@ -116,14 +119,14 @@ Result<bool> RedisConnection::Receive(std::uint64_t ms) {
     heard_nanos_ = now;
     return true;
   }
-  if (now - heard_nanos_ < kSilenceMsMax * service::kMillisecond) return false;
-  return Lost({Code::kIoError, fmt::format("it was silent for {} s", kSilenceMsMax / 1000)});
+  if (now - heard_nanos_ < silence_ms_ * service::kMillisecond) return false;
+  return Lost({Code::kIoError, fmt::format("it was silent for {} s", silence_ms_ / 1000)});
 }
 
 Status RedisConnection::ReceiveMore() {
   heard_nanos_ = SystemClock().MonotonicNanos();
   for (bool has_more = false; !has_more;) {
-    ASSIGN_OR_RETURN(has_more, Receive(kSilenceMsMax));
+    ASSIGN_OR_RETURN(has_more, Receive(silence_ms_));
   }
   return OkStatus();
 }

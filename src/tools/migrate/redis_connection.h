@@ -22,11 +22,12 @@ namespace beachdb::tools {
 
 class RedisConnection {
  public:
-  // The time for which the server may be silent. It is the default of Redis's repl-timeout.
+  // The default time for which the server may be silent. It is that of Redis's repl-timeout.
   static constexpr std::uint64_t kSilenceMsMax = 60'000;
 
   // Connects, and logs in with the password in the environment variable that `source` names.
-  static Result<RedisConnection> Connect(const RedisSource& source);
+  static Result<RedisConnection> Connect(const RedisSource& source,
+                                         std::uint64_t silence_ms = kSilenceMsMax);
 
   // Returns one answer for each request. An error reply is stored in Answer::status.
   Result<std::vector<Answer>> Pipeline(std::span<const Client::Words> requests);
@@ -60,14 +61,15 @@ class RedisConnection {
   Error Unexpected(std::string_view bytes) const;
 
  private:
-  RedisConnection(std::string name, net::BlockingStream stream)
-      : name_(std::move(name)), stream_(std::move(stream)) {}
+  RedisConnection(std::string name, net::BlockingStream stream, std::uint64_t silence_ms)
+      : name_(std::move(name)), stream_(std::move(stream)), silence_ms_(silence_ms) {}
 
   Result<Answer> ReadAnswer(std::string_view command, int depth);
   Error Lost(const Error& cause) const;
 
   std::string name_;
   net::BlockingStream stream_;
+  std::uint64_t silence_ms_;
   std::string received_;
   std::size_t consumed_ = 0;
   std::int64_t database_ = 0;

@@ -124,6 +124,11 @@ class LiveCopyTest(MigrationTest):
         self.assertIn("has run the command bf.add", said)
         nodes[0]("DEL", "filter", database=15)
 
+        hung = next(node for node in nodes[:2] if node.info("raft_role") != "leader")
+        hung.send_signal(signal.SIGSTOP)
+        self.assertIn("was silent for 5 s", Copy(self, nodes[2], self.redis("hung"), back=True)())
+        hung.send_signal(signal.SIGCONT)
+
         # The copy moves to another node, and its verdict names the node that it cannot ask.
         copy = Copy(self, nodes[2], self.redis("failover"), back=True)
         copy.words[1] = ",".join(f"127.0.0.1:{node.info('tcp_port')}" for node in nodes)
@@ -305,11 +310,28 @@ class LiveCopyTest(MigrationTest):
         self.assertIn("no longer has the history", copy("--finish", code=2))
         self.assertEqual(target("EXISTS", *range(0, 200, 2)), 100)
 
-    def test_the_copy_continues_from_a_replica_that_has_taken_over(self) -> None:
+    def primary_and_replica(self) -> tuple[Server, Server]:
         (port,) = free_ports(1)
-        primary, beachd = self.redis("primary", "--bind", "127.0.0.1", "--port", port), self.beachd()
+        primary = self.redis("primary", "--bind", "127.0.0.1", "--port", port)
         replica = self.redis("replica", "--replicaof", "127.0.0.1", port)
         wait_until("the replica is in sync", lambda: replica.info("master_link_status") == "up")
+        return primary, replica
+
+    def test_the_copy_continues_into_a_replica_that_has_taken_over(self) -> None:
+        (primary, replica), beachd = self.primary_and_replica(), self.beachd()
+        run = Copy(self, beachd, primary, back=True).live()
+
+        def has_expired_a_field() -> bool:
+            beachd("HSETEX", f"hash{self.random.random()}", "PX", 500, "FIELDS", 1, "a", 1)
+            return b"cmdstat_hdel" in replica("INFO", "commandstats")
+
+        wait_until("the replica has counted the expiry of a field", has_expired_a_field)
+        run.kill()
+        replica("REPLICAOF", "NO", "ONE")
+        self.assertIn("safe to switch", Copy(self, beachd, replica, back=True)("--finish"))
+
+    def test_the_copy_continues_from_a_replica_that_has_taken_over(self) -> None:
+        (primary, replica), beachd = self.primary_and_replica(), self.beachd()
         primary("SET", "early", 1)
         Copy(self, primary, beachd, back=False).live().kill()
         copy = Copy(self, replica, beachd, back=False)
