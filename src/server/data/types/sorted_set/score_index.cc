@@ -244,6 +244,11 @@ Status ScoreIndex::AddToBucket(std::string_view key) {
     if (tree.label() < lowest_) RETURN_IF_ERROR(tree.SetLabel(lowest_));
     return tree.InsertBefore({}, 1);
   }
+  // Descending keys, as in a snapshot of Redis, fill their buckets like ascending ones.
+  if (tree.count() >= kFilledBucket && key < lowest_) {
+    RETURN_IF_ERROR(tree.SetLabel(SeparatorOf(key, lowest_)));
+    return tree.InsertBefore({}, 1);
+  }
   if (top_removals_ >= kManyTopRemovals && EdgeOf(key) > highest_) {  // See invariant 4.
     top_removals_ = 0;
     return tree.InsertAfter(EdgeOf(key), 1);

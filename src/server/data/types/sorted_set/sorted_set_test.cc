@@ -216,6 +216,19 @@ TEST(SortedSetTest, RanksAndPopsTouchFewRecordsAndAQueueLeavesNoNodes) {
   EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
 }
 
+TEST(SortedSetTest, DescendingScoresSplitNoBucket) {
+  constexpr int kMembers = 3200;
+  MemoryRecords records(1);
+  records.has_cache = true;
+  const auto fill = [](SortedSet& set) -> Status {
+    for (int i = kMembers; i > 0; --i) RETURN_IF_ERROR(set.Add(std::to_string(i), i));
+    return OkStatus();
+  };
+  ASSERT_EQ(ChangeSortedSet(records, fill).ToString(), "ok");
+  EXPECT_LT(records.accesses, 5u * kMembers / 2) << "a split reads half a bucket";
+  EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
+}
+
 TEST(SortedSetTest, ReadsOfASnapshotShareTheirNodes) {
   MemoryRecords records(1);
   ASSERT_TRUE(FillSortedSet(records, 3200).ok());
