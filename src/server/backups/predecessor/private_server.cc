@@ -26,10 +26,12 @@ service::Settings SettingsForLoad(const service::Settings& node, const std::stri
   settings.dir = directory;
   settings.job_queues = "off";
   for (const auto option :
-       {&Settings::memory, &Settings::write_buffer, &Settings::direct_reads,
-        &Settings::compaction_threads, &Settings::max_value_size, &Settings::inline_elements,
-        &Settings::inline_size, &Settings::stream_idmp_duration, &Settings::stream_idmp_maxsize})
+       {&Settings::memory, &Settings::direct_reads, &Settings::compaction_threads,
+        &Settings::max_value_size, &Settings::inline_elements, &Settings::inline_size,
+        &Settings::stream_idmp_duration, &Settings::stream_idmp_maxsize})
     settings.*option = node.*option;
+  // No client needs the cache yet, and larger memtables leave less to compact.
+  settings.write_buffer = node.memory / 4;
   // Lower values of these limits only protect clients from each other.
   for (const auto option : {&Settings::client_memory, &Settings::max_request_size,
                             &Settings::script_time, &Settings::script_memory})

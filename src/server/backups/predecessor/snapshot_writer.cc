@@ -1,9 +1,7 @@
 #include "predecessor/snapshot_writer.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 
@@ -14,7 +12,6 @@
 #include "service/keyspace.h"
 #include "service/write/merged_scan.h"
 #include "types/transfer/follow_state.h"
-#include "types/transfer/row_numbers.h"
 
 namespace beachdb::predecessor {
 
@@ -32,12 +29,8 @@ Status SnapshotWriter::Add(const rdb_keys::RdbPiece& piece, int database) {
       hold_ == types::TtlHold::kHold ? types::HoldExpiry(piece.expires_at_ms) : piece.expires_at_ms;
   if (piece.is_chunk) {
     ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(piece.bytes));
-    if (chunk.type != types::Type::kSortedSet) {
-      RETURN_IF_ERROR(AddChunk(chunk));
-    } else if (scores_.append(chunk.rows).size() >= collection_bytes / 8 || !chunk.more) {
-      RETURN_IF_ERROR(AddScoresInAscendingOrder(chunk));
-    }
-    if (chunk.more) return bodies_->bytes() < collection_bytes ? OkStatus() : Flush();
+    RETURN_IF_ERROR(AddChunk(chunk));
+    if (chunk.more) return body_bytes() < collection_bytes ? OkStatus() : Flush();
     RETURN_IF_ERROR(keys_.PutMarked(key_, metadata_, expires_at_ms));
     metadata_.clear();
     is_body_flushed_ = false;
@@ -45,7 +38,7 @@ Status SnapshotWriter::Add(const rdb_keys::RdbPiece& piece, int database) {
     RETURN_IF_ERROR(CheckValueSize(piece.bytes.size()));
     RETURN_IF_ERROR(keys_.PutExpiringMs(key_, piece.bytes, expires_at_ms));
   }
-  return keys_.bytes().size() + bodies_->bytes() < kBatchBytes ? OkStatus() : Flush();
+  return keys_.bytes().size() + body_bytes() < kBatchBytes ? OkStatus() : Flush();
 }
 
 Status SnapshotWriter::AddChunk(const types::Chunk& chunk) {
@@ -53,26 +46,6 @@ Status SnapshotWriter::AddChunk(const types::Chunk& chunk) {
   if (metadata_.empty()) return types::AddChunk({*this, key_, chunk.type}, chunk, hold_);
   ASSIGN_OR_RETURN(types::Collection begun, types::Collection::Open(*this, {key_, metadata_}));
   return types::AddChunk(std::move(begun), chunk, hold_);
-}
-
-// Redis saves a large sorted set in descending order, in which the set must split its buckets.
-Status SnapshotWriter::AddScoresInAscendingOrder(types::Chunk chunk) {
-  std::vector<std::array<std::string_view, 2>> rows;
-  chunk.rows = scores_;
-  RETURN_IF_ERROR(chunk.VisitRows([&](types::Row row) {
-    rows.push_back({row[0], row[1]});
-    return true;
-  }));
-  const auto rank = [](const auto& row) { return std::pair(types::ParseRowScore(row[1]), row[0]); };
-  std::string reversed;
-  if (rank(rows.back()) < rank(rows.front())) {
-    reversed.reserve(scores_.size());
-    for (; !rows.empty(); rows.pop_back()) types::AppendRow(reversed, rows.back());
-    chunk.rows = reversed;
-  }
-  RETURN_IF_ERROR(AddChunk(chunk));
-  scores_.clear();
-  return OkStatus();
 }
 
 Status SnapshotWriter::CheckValueSize(std::size_t bytes) const {
@@ -85,7 +58,13 @@ Status SnapshotWriter::Flush() {
   RETURN_IF_ERROR(bodies_->WriteTo(keys_));
   RETURN_IF_ERROR(db_->Write(keys_, {Durability::kBuffered}));
   keys_.Clear();
-  bodies_.emplace(shard_.watches, shard_.service.memory);
+  // A new write set would fault all its pages in again, but an old one keeps each key and value.
+  if (bodies_->bytes() < settings_.memory / 8) {
+    bodies_->Rewind({});
+  } else {
+    bodies_.emplace(shard_.watches, shard_.service.memory);
+  }
+  flushed_bytes_ = bodies_->bytes();
   is_body_flushed_ = !metadata_.empty();
   return OkStatus();
 }

@@ -34,9 +34,9 @@ class SnapshotWriter final : private types::Records {
 
  private:
   Status AddChunk(const types::Chunk& chunk);
-  Status AddScoresInAscendingOrder(types::Chunk chunk);
   Status CheckValueSize(std::size_t bytes) const;
   Status Write(service::Change change);
+  std::size_t body_bytes() const { return bodies_->bytes() - flushed_bytes_; }
 
   Result<bool> Get(std::string_view key, std::string& value) override;
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
@@ -58,11 +58,11 @@ class SnapshotWriter final : private types::Records {
 
   WriteBatch keys_;  // the strings and the metadata, which nothing reads again
   std::optional<service::WriteSet> bodies_;
+  std::size_t flushed_bytes_ = 0;  // the part of `bodies_->bytes()` that is already written
 
   // These fields describe the current key.
   std::string key_;
   std::string metadata_;  // It is empty before the first chunk is stored.
-  std::string scores_;    // the rows of a sorted set that are not stored yet
   bool is_body_flushed_ = false;
 };
 
