@@ -6,9 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <climits>
-#include <cstdint>
 #include <filesystem>
-#include <fstream>
 #include <set>
 #include <string_view>
 #include <system_error>
@@ -17,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "daemon/startup/running_redis.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "io/file_system.h"
@@ -230,26 +229,14 @@ Status CheckChoiceOfRedisFiles(service::Settings& settings) {
 }
 
 Status CheckRedisHasStopped(const service::Settings& settings) {
-  std::error_code unknown;  // A process that cannot be examined does not prevent the start.
-  const bool uses_files = MayLoadRedisFiles(settings) || settings.starts_like_redis;
-  if (!uses_files || !std::filesystem::is_regular_file(settings.pid_file, unknown))
-    return OkStatus();
-  std::uint64_t pid = 0;
-  std::ifstream(settings.pid_file) >> pid;
-  const std::filesystem::path process = fmt::format("/proc/{}", pid);
-  std::string name;
-  std::ifstream(process / "comm") >> name;
-  if (name != "redis-server" && name != "valkey-server") return OkStatus();
-  const auto is_same = [&](const char* link, const std::string& path) {
-    return std::filesystem::equivalent(process / link, path, unknown);
-  };
-  // Process IDs repeat in a container, where this program has Redis's name too.
-  if (is_same("exe", "/proc/self/exe")) return OkStatus();
-  if (!is_same("cwd", settings.redis_dir) && !is_same("cwd", settings.dir)) return OkStatus();
-  return service::InvalidArgument(fmt::format(
-      "{} names the running {} {}, whose later writes a load would miss: stop it first, or give "
-      "this server its own dir and pid file, and copy the data with `beach follow`",
-      settings.pid_file, name, pid));
+  if (!MayLoadRedisFiles(settings) && !settings.starts_like_redis) return OkStatus();
+  const std::string sign = FindRunningRedis(settings);
+  if (sign.empty()) return OkStatus();
+  return service::InvalidArgument(
+      sign +
+      ", whose later writes a load would miss, and whose files a save would replace: stop it "
+      "first, "
+      "or give this server its own dir and pid file, and copy the data with `beach follow`");
 }
 
 }  // namespace beachdb::server

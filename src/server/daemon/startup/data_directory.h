@@ -34,7 +34,8 @@ Result<std::string> ResolvedPath(const std::string& path);
 // of those that it would leave out. It does not read their data.
 Status CheckChoiceOfRedisFiles(service::Settings& settings);
 
-// Refuses to load or to replace the files of a running Redis that the pid file names.
+// Refuses to load or to replace the files of a running Redis. It notices one that the pid file
+// names, or that has an append-only file open on a local file system.
 Status CheckRedisHasStopped(const service::Settings& settings);
 
 }  // namespace beachdb::server
