@@ -84,7 +84,7 @@ Result<Directive> TakeFlag(CommandWords& words) {
   if (flag.values.empty() && (option.ok() || !is_directive)) {
     const bool has_value = !words.empty() && !words.front().starts_with("--");
     if (!has_value && !(option.ok() && (*option)->is_switch()))
-      return InvalidArgument(fmt::format("--{} needs a value", name));
+      return InvalidArgument(fmt::format("--{} needs a value: is it in an unset variable?", name));
     flag.values.emplace_back(has_value ? TakeArgument(words) : "yes");
   }
   if (is_directive) TakeDirectiveValues(words, flag);
