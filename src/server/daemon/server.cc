@@ -396,8 +396,9 @@ void Server::AnswerShutdown(const Status& saved) {
   std::string reply;
   if (!saved.ok()) {
     protocol::Reply(reply, protocol::Dialect::kResp2)
-        .Failure(service::InvalidArgument("the server has stopped, but its save has failed: " +
-                                          saved.error().message()));
+        .Failure(service::InvalidArgument(
+            "the server has stopped, but its save has failed: " + saved.error().message() +
+            "; Redis would lack data, so first start this server again, and remove that cause"));
   }
   for (const auto& reactor : reactors_) {
     for (const auto& stream : reactor->TakeStreamsOfShutdown()) SendRefusal(*stream, reply);

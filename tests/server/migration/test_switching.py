@@ -211,6 +211,61 @@ class RestoreTest(VolumeTest):
         self.run_advice(refused.exception, "mv")
         self.assertEqual(self.start(False, "")("KEYS", "*"), [b"a"])
 
+    def test_the_log_says_how_to_go_back_to_the_latest_snapshot(self) -> None:
+        server = self.start(False, "--save")
+        server("SAVE")
+        server("SET", "a", 1)
+        server.kill()
+        self.start(False, "--save").kill()
+        self.run_advice(Refusal(Path(server.socket + ".log").read_text()), "touch")
+        self.assertEqual(self.start(False, "--save")("DBSIZE"), 0)
+
+    def test_a_copy_onto_the_snapshot_leaves_the_append_only_files(self) -> None:
+        options = "--appendonly yes --save"
+        server = self.start(False, options)
+        server("SAVE")
+        empty = (self.volume / "dump.rdb").read_bytes()
+        server("SET", "a", 1)
+        server.shut_down()
+        (self.volume / "dump.rdb").write_bytes(empty)
+        self.assertEqual(self.start(True, options)("GET", "a"), b"1")
+
+    def test_config_set_appendonly_writes_the_files_that_redis_then_reads(self) -> None:
+        abandoned = self.start(True, "--appendonly yes --save")
+        abandoned("SET", "old", 1)
+        abandoned.shut_down()
+        server = self.start(False, "--save")
+        server("SET", "a", 1)
+        server("CONFIG", "SET", "appendonly", "yes")
+        wait_until("the rewrite has ended", lambda: server.info("aof_rewrite_in_progress") == "0")
+        self.assertEqual(server.info("aof_rewrites"), "1")
+        server("SET", "b", 1)
+        server.shut_down()
+        self.assertCountEqual(self.start(True, "--appendonly yes")("KEYS", "*"), [b"a", b"b"])
+
+    def test_a_snapshot_that_was_moved_away_is_written_again(self) -> None:
+        server = self.start(False, "")
+        server("SET", "a", 1)
+        server.shut_down()
+        (self.volume / "dump.rdb").unlink()
+        server = self.start(False, "")
+        wait_until("the server has saved", (self.volume / "dump.rdb").exists)
+        server.kill()
+        self.assertEqual(self.start(True, "")("GET", "a"), b"1")
+
+    def test_the_log_of_a_running_redis_is_left_alone(self) -> None:
+        for _ in ("before the first load", "after the way back"):
+            running = self.start(True, "--appendonly yes")
+            running("INCR", "a")
+            beside = self.work / "beside"
+            beside.unlink(missing_ok=True)
+            beside.symlink_to(self.volume)
+            with self.assertRaisesRegex(Refusal, "probably in a running Redis"):
+                self.start(False, "--appendonly yes", beside)
+            running.shut_down()
+            self.start(False, "--appendonly yes").shut_down()
+        self.assertEqual(self.start(True, "--appendonly yes")("GET", "a"), b"2")
+
     def test_new_files_need_a_new_archive(self) -> None:
         first, second = (f"--archive {self.work / name}" for name in ("first", "second"))
         server = self.start(False, first)

@@ -173,6 +173,7 @@ SIM_TEST(SavingTest, ASnapshotLeavesTheDatabaseItsReserveAndKeepsThePreviousFile
   settings.write_buffer = 1u << 20;
   settings.raft_log_size = 0;
   const std::uint64_t reserve = 3 * service::LowSpaceMark(settings);
+  EXPECT_EQ(Ask("CONFIG SET job-queues q*"), "OK");
   EXPECT_EQ(Ask("SET a 1\nSAVE"), "OK, OK");
   const std::string saved_at = Ask("LASTSAVE");
   for (const char* key : {"b", "c", "d", "e"}) StoreZeros(*this, key, 1);
@@ -226,6 +227,20 @@ SIM_TEST(SavingTest, PointsNeedTimeAndChangesAndTakeATwentiethOfTheTime) {
   Ask("INCR a");
   Pass(60'000);
   EXPECT_EQ(Field(*this, "rdb_saves"), saves);
+}
+
+SIM_TEST(SavingTest, OnASmallVolumeTheFileAndItsCopyMayTakeHalfOfTheFreeSpace) {
+  StoreZeros(*this, "a", 3);
+  fs.LimitSpace(5u << 20);
+  EXPECT_THAT(Ask("SAVE"), HasSubstr("free disk space"));
+  fs.LimitSpace(10u << 20);
+  EXPECT_EQ(Ask("SAVE"), "OK");
+  settings.starts_like_redis = true;
+  settings.appendonly = service::kAppendOnlyYes;
+  fs.LimitSpace(10u << 20);
+  EXPECT_THAT(Ask("SAVE"), HasSubstr("free disk space"));
+  fs.LimitSpace(14u << 20);
+  EXPECT_EQ(Ask("SAVE"), "OK");
 }
 
 TEST(SavingTest, AStopSavesAsRedisWouldAndClosesTheConnectionOfShutdownAfterwards) {

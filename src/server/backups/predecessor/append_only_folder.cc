@@ -29,16 +29,23 @@ std::optional<std::uint32_t> NumberOfLog(std::string_view name, const std::strin
   return std::nullopt;
 }
 
-Status CopyWholeFile(FileSystem& fs, const std::string& from, const std::string& to) {
+Status WriteCopy(FileSystem& fs, const std::string& from, const std::string& to) {
   ASSIGN_OR_RETURN(const auto source, fs.Open(from, OpenMode::kRead));
   ASSIGN_OR_RETURN(const auto target, fs.Open(to, OpenMode::kCreate));
   std::string buffer(1u << 20, '\0');
-  for (std::uint64_t at = 0;;) {
+  for (std::uint64_t at = 0;; at += buffer.size()) {
     ASSIGN_OR_RETURN(const std::size_t got, source->ReadAt(at, buffer));
-    if (got == 0) return target->Sync();
     RETURN_IF_ERROR(target->WriteAt(at, std::string_view(buffer).substr(0, got)));
-    at += got;
+    if (got < buffer.size()) return target->Sync();
+    // One sync of the whole file at its end would delay the syncs of the log.
+    RETURN_IF_ERROR(target->StartWriteback(at, got));
   }
+}
+
+Status CopyOrLeaveNothing(FileSystem& fs, const std::string& from, const std::string& to) {
+  Status done = WriteCopy(fs, from, to);
+  if (!done.ok()) RETURN_IF_ERROR(RemoveTree(fs, to));
+  return done;
 }
 
 }  // namespace
@@ -46,9 +53,7 @@ Status CopyWholeFile(FileSystem& fs, const std::string& from, const std::string&
 Status LinkOrCopy(FileSystem& fs, const std::string& from, const std::string& to) {
   Status done = fs.Link(from, to);
   if (done.ok() || done.error().code() != Code::kNotSupported) return done;
-  done = CopyWholeFile(fs, from, to);
-  if (!done.ok()) RETURN_IF_ERROR(RemoveTree(fs, to));
-  return done;
+  return CopyOrLeaveNothing(fs, from, to);
 }
 
 std::string AppendOnlyFolder::BlockLine() const {
@@ -97,7 +102,8 @@ Status AppendOnlyFolder::ReplaceWithBase(const std::string& snapshot) const {
     outdated.push_back(JoinPath(path_, name));
   }
   const std::string base = fmt::format("{}.{}.base.rdb", settings_.appendfilename, sequence);
-  RETURN_IF_ERROR(LinkOrCopy(fs_, snapshot, JoinPath(path_, base)));
+  // With a hard link, a `cp` onto dbfilename would also replace the base, below Redis's later log.
+  RETURN_IF_ERROR(CopyOrLeaveNothing(fs_, snapshot, JoinPath(path_, base)));
   // FAILPOINT: append_only_base_sync
   RETURN_IF_ERROR(SyncStep("append_only_base_sync", [&] { return fs_.SyncDirectory(path_); }));
   RETURN_IF_ERROR(WriteManifest(BlockLine() + BaseLine(base, sequence)));

@@ -21,7 +21,7 @@ class AppendOnlyFolder {
 
   // Blocks the files that `folder` describes, and creates the manifest if there is none.
   Status Block(const RedisFolder& folder) const;
-  // Makes the synced RDB file at `snapshot` the only file of a blocked manifest.
+  // Makes a copy of the RDB file at `snapshot` the only file of a blocked manifest.
   Status ReplaceWithBase(const std::string& snapshot) const;
   // Removes the sentence, and reserves the space that the next Block needs on a full disk.
   Status Unblock() const;

@@ -64,7 +64,8 @@ Status RedisDirectory::Open() {
   if (blocked.ok()) return blocked;
   // A server on a full disk must start, so that its users can delete data.
   if (keeps_append_only_files() && !is_cluster() && blocked.error().code() != Code::kNoSpace)
-    return std::move(blocked).WithContext("appendonly is yes, so Redis's directory must be writable: ");
+    return std::move(blocked).WithContext(
+        "appendonly is yes, so Redis's directory must be writable: ");
   node_.logger.Warning("cannot update the files of Redis: " + blocked.error().message());
   return OkStatus();
 }
@@ -98,6 +99,7 @@ Status RedisDirectory::ExamineAndBlock() {
   const Fingerprints present = FingerprintsOf(fs_, settings_, folder);
   bool has_changed = KeepOnly(marker_.snapshots, present.snapshot);
   has_changed = KeepOnly(marker_.append_only, present.append_only) || has_changed;
+  has_lost_snapshot_ = present.snapshot.empty() && !marker_.snapshots.empty();
   const bool knows_logs = marker_.append_only.contains(present.append_only);
   // The takeover has found that Redis would not read the unknown files of a standalone server.
   if (!is_cluster()) {
@@ -109,6 +111,7 @@ Status RedisDirectory::ExamineAndBlock() {
   const AppendOnlyFolder logs(fs_, settings_);
   const bool blocks = keeps_append_only_files() && (knows_logs || present.append_only.empty());
   if (blocks) RETURN_IF_ERROR(logs.Block(folder));
+  is_blocked_ = blocks;
   // Redis checks the manifest even if it reads only the snapshot.
   if (settings_.starts_like_redis && !keeps_append_only_files()) RETURN_IF_ERROR(logs.Unblock());
   return has_changed || (blocks && folder.marker.empty()) ? WriteMarker() : OkStatus();
@@ -145,10 +148,10 @@ Status RedisDirectory::ProtectUnknownFiles() {
   const bool is_unknown = !present.snapshot.empty() &&
                           !marker_.snapshots.contains(present.snapshot) &&
                           !marker_.skipped.contains(present.snapshot);
-  // The base changes too if a program overwrites the snapshot, to which it is a hard link.
-  if (keeps_append_only_files() && !present.append_only.empty() &&
+  // As in Redis, CONFIG SET appendonly yes replaces the files that the start has left out.
+  if (writes_base_ && !present.append_only.empty() &&
       !marker_.append_only.contains(present.append_only) &&
-      (is_cluster() || present.append_only != present.snapshot))
+      !marker_.skipped.contains(present.append_only))
     return WouldDestroy(folder.aof());
   if (!is_unknown) return OkStatus();
   if (is_cluster() || !settings_.starts_like_redis) return WouldDestroy(folder.snapshot);
@@ -164,8 +167,14 @@ Status RedisDirectory::ProtectUnknownFiles() {
 
 Result<std::unique_ptr<File>> RedisDirectory::Begin() {
   if (!is_cluster()) node_.shard().marks_own_writes = 1;
+  writes_base_ = keeps_append_only_files();
   RETURN_IF_ERROR(ProtectUnknownFiles());
-  // The base may still be a link to an earlier temporary file.
+  if (writes_base_ && !is_blocked_) {
+    ASSIGN_OR_RETURN(const RedisFolder folder,
+                     InspectFolder(fs_, settings_, settings_.snapshot_dir()));
+    RETURN_IF_ERROR(AppendOnlyFolder(fs_, settings_).Block(folder));
+    is_blocked_ = true;
+  }
   RETURN_IF_ERROR(RemoveTree(fs_, temporary_path()));
   return fs_.Open(temporary_path(), OpenMode::kCreate);
 }
@@ -182,11 +191,11 @@ Status RedisDirectory::Publish(std::unique_ptr<File> file, std::uint64_t seqno) 
 
 Status RedisDirectory::Replace(std::uint64_t seqno) {
   const std::string print = FingerprintOf(fs_, temporary_path());
-  const Fingerprints files{print, keeps_append_only_files() ? print : ""};
+  const Fingerprints files{print, writes_base_ ? print : ""};
   marker_.snapshots.insert(print);
-  if (keeps_append_only_files()) marker_.append_only.insert(print);
+  if (writes_base_) marker_.append_only.insert(print);
   RETURN_IF_ERROR(WriteMarker());
-  if (keeps_append_only_files())
+  if (writes_base_)
     RETURN_IF_ERROR(AppendOnlyFolder(fs_, settings_).ReplaceWithBase(temporary_path()));
   // FAILPOINT: redis_snapshot_rename
   RETURN_IF_ERROR(
@@ -197,7 +206,7 @@ Status RedisDirectory::Replace(std::uint64_t seqno) {
 
   // The save has succeeded. Without the remaining steps, the next start is only more cautious.
   marker_.snapshots = {print};
-  if (keeps_append_only_files()) marker_.append_only = {print};
+  if (writes_base_) marker_.append_only = {print};
   marker_.saved_at = node_.clock.WallMicros() / 1'000'000;
   Status noted = is_cluster() ? OkStatus() : WriteSavedPosition(fs_, settings_.dir, {seqno, files});
   if (noted.ok()) noted = WriteMarker();

@@ -1,6 +1,6 @@
 // Keeps the files that Redis would read, while a server runs. It publishes each snapshot as
-// dbfilename. For a server that starts like Redis with `appendonly yes`, the snapshot also becomes
-// the base of the append-only files.
+// dbfilename. For a server that starts like Redis with `appendonly yes`, a copy of the snapshot
+// also becomes the base of the append-only files.
 //
 // Invariants, which hold after a crash at any step:
 //   1. The marker lists a file before that file has a name that Redis reads, so the next start
@@ -35,8 +35,10 @@ class RedisDirectory {
   Status Open();
 
   std::string snapshot_path() const;
-  // Returns whether each snapshot is also the base of the append-only files.
-  bool keeps_append_only_files() const;
+  // Returns whether the save that has begun also copies its file to the append-only files.
+  bool writes_base() const { return writes_base_; }
+  // Returns whether Open has found no snapshot, although the server has loaded or written one.
+  bool has_lost_snapshot() const { return has_lost_snapshot_; }
   // Returns when the server wrote the snapshot that is there, in seconds since 1970, or 0.
   std::uint64_t saved_at() const { return marker_.saved_at; }
   // Returns the program whose files were last loaded, such as "valkey 9.1.0", or an empty string.
@@ -61,6 +63,8 @@ class RedisDirectory {
 
  private:
   bool is_cluster() const { return settings_.cluster != service::kClusterOff; }
+  // CONFIG SET may turn the result to true at any time.
+  bool keeps_append_only_files() const;
   std::string temporary_path() const;
   Status WriteMarker() const;
   Status CheckPosition() const;
@@ -76,6 +80,9 @@ class RedisDirectory {
   const service::Settings& settings_ = node_.settings;
   FileSystem& fs_ = node_.environment.file_system();
   Marker marker_;
+  bool is_blocked_ = false;
+  bool writes_base_ = false;
+  bool has_lost_snapshot_ = false;
 };
 
 }  // namespace beachdb::predecessor

@@ -184,12 +184,16 @@ class Takeover {
     const std::string keep =
         fmt::format("; to keep the database instead, run `{}`", MoveAwayCommand(paths));
     const Result<RedisFiles> files = ChooseFiles(fs_, settings_, folder_);
-    if (!files.ok()) return LoadFailure(files.error(), keep);
+    if (!files.ok()) {
+      const bool has_remedy = files.error().message().ends_with(MoveAwayCommand(paths) + "`");
+      return LoadFailure(files.error(), has_remedy ? "" : keep);
+    }
     ASSIGN_OR_RETURN(const bool may_replace, MayReplace(*files));
     if (!may_replace) {
       return service::InvalidArgument(fmt::format(
-          "this server has neither loaded nor written {}, but its database in {} may have newer "
-          "data; to load the files and set the database aside, run `{}`{}",
+          "this server has neither loaded nor written {}, and its database in {} may have newer "
+          "data, so each side may have writes that the other lacks; to load the files and set the "
+          "database aside, run `{}`{}",
           paths.front(), directory_, LoadCommand(settings_), keep));
     }
     Status done = CheckArchiveIsUnused();
@@ -215,7 +219,7 @@ class Takeover {
     if (IsUnknown(present_.append_only, marker_.append_only, false))
       warn(folder_.aof(), "appendonly is not yes", "with --appendonly yes");
     if (IsUnknown(present_.snapshot, marker_.snapshots, false))
-      warn(folder_.snapshot, "appendonly is not no", "with --appendonly no");
+      warn(folder_.snapshot, "it is not read unless appendonly is no", "with --appendonly no");
     if (folder_.data().empty() || folder_.marker.empty() || own_.has(kSavedPositionName))
       return OkStatus();
     ASSIGN_OR_RETURN(const std::string text, fs_.ReadFile(folder_.marker, kMarkerBytesMax));

@@ -72,8 +72,9 @@ Status SaveTarget::CheckCollection(int database, std::string_view key,
   ASSIGN_OR_RETURN(const std::string obstacle, ObstacleOf(collection));
   if (obstacle.empty()) return OkStatus();
   return service::InvalidArgument(
-      fmt::format("'{}' in database {} {}, which {} cannot load: remove it, or choose another "
-                  "program with the option save-for, as in CONFIG SET save-for beachdb",
+      fmt::format("'{}' in database {} {}, which {} cannot load: change or delete that key; if "
+                  "you will not go back to that program, name another one in the option save-for, "
+                  "as in CONFIG SET save-for beachdb",
                   EscapeBytes(key), database, obstacle, name_));
 }
 

@@ -9,9 +9,10 @@
 #include "base/try.h"
 #include "daemon/saving/node_export.h"
 #include "daemon/saving/save_target.h"
-#include "daemon/saving/space_guard.h"
 #include "daemon/startup/data_directory.h"
+#include "predecessor/redis_files.h"
 #include "service/errors.h"
+#include "service/jobs/job_options.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {
@@ -21,8 +22,15 @@ Status Saver::Start() {
   ASSIGN_OR_RETURN(std::string directory, ResolvedPath(settings.snapshot_dir()));
   saves_.NoteFile(std::move(directory), files_.saved_at());
   // After a kill, the file must catch up even if no further write arrives.
-  if ((files_.saved_at() != 0 || !settings.save_points.empty()) && !files_.HasAllWrites())
+  if ((files_.saved_at() != 0 || !settings.save_points.empty()) && !files_.HasAllWrites()) {
     service_.metrics.changes.Add();
+    // A user who has put the latest snapshot back expects a load.
+    if (service_.cluster == nullptr && files_.saved_at() != 0 && !files_.has_lost_snapshot())
+      service_.logger.Info(fmt::format(
+          "the database is newer than {}; to go back to the last snapshot, run `{}` and restart",
+          files_.snapshot_path(), predecessor::LoadCommand(settings)));
+  }
+  lacks_file_ = files_.has_lost_snapshot();
   ASSIGN_OR_RETURN(timer_, network_.NewPoller());
   saves_.SetWaker([this] { timer_->Wake(); });
   ASSIGN_OR_RETURN(thread_, network_.Start("beachd-save", [this] {
@@ -62,6 +70,8 @@ std::uint64_t Saver::Step() {
 bool Saver::IsPointDue() const {
   const std::uint64_t now = service_.clock.MonotonicNanos();
   if (now < rests_until_) return false;
+  // After a kill, Redis would start empty.
+  if (lacks_file_ && !service_.settings.save_points.empty()) return true;
   std::uint64_t changes = saves_.report().changes;
   // This node does not see the changes of a shard of which it has no replica.
   if (const auto view = service_.shard_view()) {
@@ -81,6 +91,7 @@ Status Saver::Save(Cause cause) {
   rests_until_ = now + std::max(kRestFactor * (now - began), service::kSecond);
   if (saved.ok()) {
     saved_at_ = now;
+    lacks_file_ = false;
     return OkStatus();
   }
   if (!was_wanted) return saved.error();
@@ -133,11 +144,25 @@ Result<std::uint64_t> Saver::WriteFile() {
   return files_.saved_at();
 }
 
+// FreeSpaceMeter refuses new jobs from twice the mark, or without the option job-queues from the
+// size of the data if that is lower. The flushes need space meanwhile.
+Result<SpaceGuard::Reserve> Saver::ChooseReserve() const {
+  const std::uint64_t mark = low_space_mark_();
+  const bool is_standalone = service_.cluster == nullptr;
+  // Only the last flush follows, and this file is the way back to Redis.
+  if (is_standalone && saves_.is_saving_at_stop()) return SpaceGuard::Reserve{mark};
+  if (!is_standalone || service_.shard().job_options.selects_keys())
+    return SpaceGuard::Reserve{3 * mark, 3 * mark};
+  ASSIGN_OR_RETURN(const RangeEstimate data, service_.shard().db.Current()->EstimateRange());
+  return SpaceGuard::Reserve{3 * mark, data.bytes + data.bytes / 2};
+}
+
 Result<Saver::Exported> Saver::Export(File& file, SaveTarget& target) const {
   // One sync of the whole file at its end would delay the syncs of the log.
   constexpr std::uint64_t kWritebackBytes = 4u << 20;
-  // New jobs are refused from twice the mark, and the flushes need space meanwhile.
-  SpaceGuard space(service_, service_.settings.snapshot_dir(), 3 * low_space_mark_());
+  ASSIGN_OR_RETURN(const SpaceGuard::Reserve reserve, ChooseReserve());
+  SpaceGuard space(service_, service_.settings.snapshot_dir(), files_.writes_base() ? 1 : 0,
+                   reserve);
   Exported exported;
   std::uint64_t written_back = 0;
   const auto check_wanted = [this] { return saves_.CheckWanted(); };

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/saving/space_guard.h"
 #include "net/network.h"
 #include "predecessor/redis_directory.h"
 #include "service/saving/saves.h"
@@ -62,6 +63,7 @@ class Saver {
   // Returns the time of the new file, in seconds since 1970.
   Result<std::uint64_t> WriteFile();
   Result<Exported> Export(File& file, SaveTarget& target) const;
+  Result<SpaceGuard::Reserve> ChooseReserve() const;
   Status AwaitAcknowledgedWrites() const;
 
   service::Service& service_;
@@ -70,9 +72,10 @@ class Saver {
   predecessor::RedisDirectory& files_;
   const std::function<std::uint64_t()> low_space_mark_;
 
-  // The thread uses the next three fields while it exists. The times are monotonic.
+  // The thread uses the next four fields while it exists. The times are monotonic.
   std::uint64_t saved_at_ = service_.clock.MonotonicNanos();
   std::uint64_t rests_until_ = 0;
+  bool lacks_file_ = false;
   std::set<std::string_view> logged_warnings_;
 
   std::unique_ptr<net::Poller> timer_;

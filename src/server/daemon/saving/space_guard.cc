@@ -10,13 +10,14 @@
 
 namespace beachdb::server {
 
-SpaceGuard::SpaceGuard(service::Service& service, std::string file_directory,
-                       std::uint64_t reserve_bytes)
+SpaceGuard::SpaceGuard(service::Service& service, std::string file_directory, std::uint64_t copies,
+                       Reserve reserve)
     : service_(service),
-      reserve_bytes_(reserve_bytes),
-      disks_{{std::move(file_directory)}, {service.shard().directory}} {}
+      reserve_(reserve),
+      disks_{{std::move(file_directory), copies}, {service.shard().directory}} {}
 
 Status SpaceGuard::Admit(std::uint64_t bytes) {
+  file_bytes_ += bytes;
   const std::uint64_t now = service_.clock.MonotonicNanos();
   if (bytes <= unmeasured_bytes_left_ && now < measure_at_) {
     unmeasured_bytes_left_ -= bytes;
@@ -27,17 +28,21 @@ Status SpaceGuard::Admit(std::uint64_t bytes) {
   for (Disk& disk : disks_) {
     ASSIGN_OR_RETURN(const std::uint64_t free_bytes,
                      service_.environment.file_system().FreeSpace(disk.directory));
-    if (!disk.free_bytes_min)
-      disk.free_bytes_min = std::min(reserve_bytes_, free_bytes - free_bytes / 16);
-    if (free_bytes < *disk.free_bytes_min + bytes) {
+    if (!disk.free_bytes_min) {
+      disk.free_bytes_min = std::min({reserve_.wanted_bytes, free_bytes - free_bytes / 16,
+                                      std::max(reserve_.needed_bytes, free_bytes / 2)});
+    }
+    const std::uint64_t needed = *disk.free_bytes_min + bytes + disk.copies * file_bytes_;
+    if (free_bytes < needed) {
       return Error(
           Code::kNoSpace,
-          fmt::format("the disk of {} has only {} free, and the database keeps up to {} "
-                      "for its writes: free disk space, or use `redis-cli --rdb`",
-                      disk.directory, FormatBytes(free_bytes), FormatBytes(reserve_bytes_)));
+          fmt::format("the rest of the file does not fit on the disk of {}, which has {} "
+                      "free, because the database keeps {} for its writes: free disk "
+                      "space, or use `redis-cli --rdb`",
+                      disk.directory, FormatBytes(free_bytes), FormatBytes(*disk.free_bytes_min)));
     }
     unmeasured_bytes_left_ =
-        std::min(unmeasured_bytes_left_, free_bytes - *disk.free_bytes_min - bytes);
+        std::min(unmeasured_bytes_left_, (free_bytes - needed) / (1 + disk.copies));
   }
   return OkStatus();
 }

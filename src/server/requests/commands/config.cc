@@ -172,6 +172,7 @@ class ConfigChange {
       Log(LogLevel::kInfo, fmt::format("save was changed to '{}' with CONFIG SET by user {}",
                                        next_.save_points.ToString(), call_.user().name));
     }
+    if (turns_append_only_on_) KeepAppendOnlyFiles();
     GivenValues& ignored = call_.service.settings.ignored;
     for (const auto& given : next_.ignored.All()) {
       const std::string_view name = given.first;
@@ -185,6 +186,19 @@ class ConfigChange {
   }
 
  private:
+  // The user will next put `appendonly yes` into redis.conf, and Redis would then start empty
+  // without those files. Keeping them after a later `no` does no harm.
+  void KeepAppendOnlyFiles() const {
+    const Settings& settings = call_.service.settings;
+    if (!settings.starts_like_redis || settings.appendonly == kAppendOnlyYes) return;
+    call_.AfterCommit([&service = call_.service] {
+      service.settings.appendonly = kAppendOnlyYes;
+      service.saves->Request(Saves::Cause::kBackgroundSave);
+    });
+    Log(LogLevel::kInfo,
+        "appendonly was changed to yes with CONFIG SET by user " + call_.user().name);
+  }
+
   static Status CheckIsLive(std::string_view name, Setting::Changes changes) {
     if (changes == Setting::Changes::kAnyTime) return OkStatus();
     const bool at_start = changes == Setting::Changes::kAtStart;
@@ -195,6 +209,7 @@ class ConfigChange {
   Status AddDirective(const DirectiveSpec& directive, const std::string& value) {
     const std::string_view name = directive.name;
     if (IsAccessDirective(name)) return CheckAccessDirectiveUnchanged(call_.service, name, value);
+    if (name == "appendonly") turns_append_only_on_ = protocol::Is(value, "yes");
     // A client may repeat a value that cannot change, or that results from several limits.
     const Setting* const option = OptionSetBy(directive);
     const bool may_repeat = option == nullptr || option->changes != Setting::Changes::kAnyTime ||
@@ -207,7 +222,7 @@ class ConfigChange {
     const std::uint64_t request_size = next_.max_request_size;
     RETURN_IF_ERROR(ApplyDirective(next_, directive, std::span(&value, 1)));
     if (option == nullptr) return CheckRequiredReplicas(next_);
-    // These only affect the first load, but Redis's clients may set them at any time.
+    // These only affect a load, but Redis's clients may set them at any time.
     if (name == "appendonly" || name.starts_with("aof-load-")) {
       next_.ignored.Set(name, value);
       return OkStatus();
@@ -237,6 +252,7 @@ class ConfigChange {
   Call& call_;
   Settings next_;
   std::vector<const Setting*> changed_;
+  bool turns_append_only_on_ = false;
 };
 
 Status ConfigSet(Call& call) {

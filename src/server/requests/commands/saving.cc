@@ -56,7 +56,7 @@ Status BackgroundSave(Call& call) {
 Status RewriteAppendOnlyFiles(Call& call) {
   if (call.service.settings.appendonly != kAppendOnlyYes) {
     return InvalidArgument(
-        "the server writes append-only files only if it was started with appendonly yes: run "
+        "the server writes append-only files only with appendonly yes: run "
         "BGSAVE, and copy dbfilename");
   }
   return StartBackgroundSave(call, "Background append only file rewriting started");
@@ -117,8 +117,7 @@ std::span<const CommandRow> SavingCommands() {
         .run = RewriteAppendOnlyFiles,
         .flags = kOnlyReads,
         .special = Special::kStartsSave},
-       {.summary = "Works like BGSAVE if the server was started with appendonly yes.",
-        .cost = kBackgroundCost}},
+       {.summary = "Works like BGSAVE if the server has appendonly yes.", .cost = kBackgroundCost}},
       {{.name = "lastsave", .arity = 1, .route = kRead, .run = LastSave},
        {.summary = "Returns the Unix time of the file dbfilename, or of the start.",
         .cost = "O(1)",
