@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <cstdlib>
 #include <system_error>
@@ -13,6 +14,7 @@
 #include "base/try.h"
 #include "io/system_authorities.h"
 #include "net/certificates.h"
+#include "net/tls_shared_key.h"
 
 namespace beachdb::net {
 
@@ -97,6 +99,24 @@ Result<std::shared_ptr<SSL_CTX>> MakeContext(const SSL_METHOD* method, const Tls
   return owned;
 }
 
+// The name of the only pre-shared key of a connection, and its cipher suite by name and by number.
+constexpr std::array<unsigned char, 1> kKeyIdentity = {'1'};
+constexpr const char* kKeySuiteName = "TLS_AES_128_GCM_SHA256";
+constexpr std::array<unsigned char, 2> kKeySuite = {0x13, 0x01};
+
+// Returns `key` in the form in which OpenSSL takes a pre-shared key, or nullptr after a failure.
+SSL_SESSION* NewKeySession(SSL* ssl, const std::string& key) {
+  std::unique_ptr<SSL_SESSION, decltype(&SSL_SESSION_free)> session(SSL_SESSION_new(),
+                                                                    SSL_SESSION_free);
+  const SSL_CIPHER* const suite = SSL_CIPHER_find(ssl, kKeySuite.data());
+  const auto* const bytes = reinterpret_cast<const unsigned char*>(key.data());
+  const bool is_complete = session != nullptr && suite != nullptr &&
+                           SSL_SESSION_set1_master_key(session.get(), bytes, key.size()) == 1 &&
+                           SSL_SESSION_set_cipher(session.get(), suite) == 1 &&
+                           SSL_SESSION_set_protocol_version(session.get(), TLS1_3_VERSION) == 1;
+  return is_complete ? session.release() : nullptr;
+}
+
 class TlsStream final : public Stream {
  public:
   static Result<std::unique_ptr<TlsStream>> Over(
@@ -124,6 +144,22 @@ class TlsStream final : public Stream {
     if (SSL_get_verify_mode(ssl()) == SSL_VERIFY_NONE) return;
     SSL_set_verify(ssl(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
     checked_generation_ = kUnchecked;
+  }
+
+  // Makes the handshake of either side use `key` as its pre-shared key.
+  void UseKey(std::string key) {
+    key_ = std::move(key);
+    SSL_set_psk_use_session_callback(
+        ssl(), [](SSL* own, const EVP_MD*, const unsigned char** identity, std::size_t* size,
+                  SSL_SESSION** session) {
+          *identity = kKeyIdentity.data();
+          *size = kKeyIdentity.size();
+          return SupplyKey(own, session);
+        });
+    SSL_set_psk_find_session_callback(
+        ssl(), [](SSL* own, const unsigned char*, std::size_t, SSL_SESSION** session) {
+          return SupplyKey(own, session);
+        });
   }
 
   Result<std::size_t> Read(std::span<char> out) override {
@@ -222,6 +258,10 @@ class TlsStream final : public Stream {
     return kMethod;
   }
   static TlsStream& Of(BIO* bio) { return *static_cast<TlsStream*>(BIO_get_data(bio)); }
+  static int SupplyKey(SSL* own, SSL_SESSION** session) {
+    *session = NewKeySession(own, Of(SSL_get_rbio(own)).key_);
+    return *session != nullptr ? 1 : 0;
+  }
   static int ReportToBio(BIO* bio, int direction, const Result<std::size_t>& moved,
                          std::size_t* bytes) {
     BIO_clear_retry_flags(bio);
@@ -258,6 +298,7 @@ class TlsStream final : public Stream {
   std::unique_ptr<Stream> plain_;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
   std::shared_ptr<TlsCredentials> credentials_;
+  std::string key_;  // the pre-shared key, if there is one
   // The version number that the trusted certificate authorities had when the peer's certificate was
   // last verified (see TlsCredentials::generation). peer_verdict_ caches the result of that
   // verification.
@@ -351,6 +392,24 @@ Result<std::unique_ptr<Stream>> TlsContext::Connect(std::unique_ptr<Stream> plai
     return TlsError(Code::kInvalidArgument, host + " (as the server name of TLS)");
   }
   SSL_set_connect_state(stream->ssl());
+  return std::unique_ptr<Stream>(std::move(stream));
+}
+
+Result<std::unique_ptr<Stream>> StartTlsWithKey(std::unique_ptr<Stream> plain, TlsSide side,
+                                                std::string key) {
+  const bool is_client = side == TlsSide::kClient;
+  ASSIGN_OR_RETURN(auto context,
+                   MakeContext(is_client ? TLS_client_method() : TLS_server_method(), {}));
+  if (SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION) != 1 ||
+      SSL_CTX_set_ciphersuites(context.get(), kKeySuiteName) != 1) {
+    return TlsError(Code::kIoError, "setting up TLS 1.3");
+  }
+  // The client trusts no CA, so it refuses a server that sends a certificate instead of the key.
+  if (is_client) SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
+  const auto credentials = std::make_shared<TlsCredentials>(std::move(context));
+  ASSIGN_OR_RETURN(auto stream, TlsStream::Over(std::move(plain), credentials));
+  stream->UseKey(std::move(key));
+  is_client ? SSL_set_connect_state(stream->ssl()) : SSL_set_accept_state(stream->ssl());
   return std::unique_ptr<Stream>(std::move(stream));
 }
 

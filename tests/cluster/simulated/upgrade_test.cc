@@ -101,6 +101,30 @@ CLUSTER_TEST(UpgradeTest, AnOlderNodeCannotJoinAndANewOneMarksItsDirectory) {
   EXPECT_EQ(DirectoryVersion(*this, late), kProtocolVersion);
 }
 
+CLUSTER_TEST(UpgradeTest, NodesWithASecretRefuseClearTextOnceTheVersionHasRisen) {
+  for (int i = 0; i < 4; ++i) {
+    node(AddNode()).version = kOldestVersion;
+    node(i).access.peers.secret = "sixteen or more bytes";
+  }
+  Form(3);
+  for (int i = 0; i < 3; ++i) Upgrade(*this, i);
+  WaitUntil("the version has risen",
+            [&] { return DirectoryVersion(*this, 0) == kProtocolVersion; });
+  // Without a quorum, the restarted node knows the version only from its own directory.
+  for (const bool restarts : {false, true}) {
+    if (restarts) {
+      for (int i = 0; i < 3; ++i) Crash(i);
+      Start(0);
+    }
+    node(0).logged.clear();
+    Start(3);
+    WaitUntil("the older node is refused",
+              [&] { return node(0).logged.find("offers only clear text") != std::string::npos; });
+    EXPECT_EQ(StatusOf(3).cluster, 0u);
+    Stop(3);
+  }
+}
+
 CLUSTER_TEST(UpgradeTest, AMemberBelowVersion3GetsNoLink) {
   Form(3);
   const int old = Follower();

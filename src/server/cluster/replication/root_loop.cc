@@ -200,7 +200,7 @@ void RootLoop::Run() {
     parts_->group.Drain();
   }
   while (!shared.stopping && !shared.failed) {
-    UpdateBans();
+    UpdateAdmission();
     ShareLinks();
     const std::uint64_t nanos = parts_ != nullptr
                                     ? parts_->raft->PlanSleep()
@@ -249,9 +249,11 @@ void RootLoop::OnInput(LoopInput& input) {
   }
 }
 
-void RootLoop::UpdateBans() {
+void RootLoop::UpdateAdmission() {
   if (parts_ == nullptr) return;
-  const std::optional<ShardingSettings>& settings = parts_->group.members().sharding;
+  const Membership& members = parts_->group.members();
+  transport_->SetClusterVersion(std::max(identity_.get().version, members.version));
+  const std::optional<ShardingSettings>& settings = members.sharding;
   if (settings && settings->banned != banned_) transport_->Ban(banned_ = settings->banned);
 }
 

@@ -103,7 +103,7 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
   void Greet(NodeId peer);
   void IterateWithoutCluster(const LoopInput& input);
   void PublishWithoutCluster();
-  void UpdateBans();
+  void UpdateAdmission();
   // Starts the transport's threads once the shards use the links.
   void ShareLinks();
   void UpdateTargets();

@@ -33,6 +33,13 @@ Error BanError(NodeId node) {
                       IdText(node))};
 }
 
+Error ClearTextError(const PeerIdentity& peer) {
+  return {Code::kInvalidArgument,
+          fmt::format("the cluster encrypts its traffic, but the node at {} runs an older release, "
+                      "which offers only clear text: upgrade it to the members' release",
+                      peer.address)};
+}
+
 Status Admission::Listen(std::unique_ptr<net::Listener> listener) {
   RETURN_IF_ERROR(poller_.Watch(listener->descriptor(), ++last_tag_, {.read = true}));
   ports_[last_tag_].listener = std::move(listener);
@@ -144,6 +151,7 @@ Status Admission::CheckPeer(const Handshake& handshake, Instant now) const {
   if (!refusal_.empty()) return Error(Code::kBusy, refusal_);
   RETURN_IF_ERROR(CheckCompatible(self_, peer, handshake.purpose()));
   if (std::ranges::count(banned_, peer.node) > 0) return BanError(peer.node);
+  if (requires_tls_ && !handshake.uses_tls()) return ClearTextError(peer);
   const Link* const link = FindOpen(links_, peer.node);
   if (link == nullptr || link->peer().process == peer.process ||
       link->peer().address == peer.address || link->SilenceAt(now) >= kLiveLinkNanos) {

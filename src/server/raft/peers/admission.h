@@ -34,6 +34,9 @@ namespace beachdb::cluster::peers {
 // Returns the reason that a banned node gets for its refusal.
 Error BanError(NodeId node);
 
+// Returns the reason for refusing `peer`, which can send only clear text.
+Error ClearTextError(const PeerIdentity& peer);
+
 struct Admitted {
   std::unique_ptr<Handshake> handshake = {};
   Connector::Request request = {};  // if this node has dialled
@@ -66,6 +69,8 @@ class Admission {
   void CheckTimers(Instant now);
   // Refuses these nodes, also in the handshakes that have already begun.
   void Ban(std::vector<NodeId> nodes) { banned_ = std::move(nodes); }
+  // Refuses connections without TLS, also in the handshakes that have already begun.
+  void RequireTls() { requires_tls_ = true; }
   // These two functions work like those of Transport.
   void RefuseAll(std::string reason) { refusal_ = std::move(reason); }
   const std::optional<PeerIdentity>& foreign_caller() const { return foreign_caller_; }
@@ -105,6 +110,7 @@ class Admission {
   std::map<std::uint64_t, Pending> pending_;  // by tag, and thus by age
   std::uint64_t last_tag_ = 0;
   std::vector<NodeId> banned_;
+  bool requires_tls_ = false;
   std::string refusal_;
   std::optional<PeerIdentity> foreign_caller_;
 };

@@ -131,6 +131,128 @@ PEERS_TEST(AdmissionTest, AProofCannotBeReflectedOrReplayed, 1) {
   EXPECT_TRUE(nodes.Link(a, b));
 }
 
+// Passes on the first connection from one node to another, and records its bytes.
+class Relay {
+ public:
+  Relay(SimNetwork& network, const TestNode& from, const TestNode& to)
+      : network_(network), to_(to), listener_(*network.Listen({"127.0.0.1", 0})) {
+    from->SetTargets({{0, listener_->address().ToString()}});
+  }
+
+  bool RunUntil(TestNodes& nodes, const std::function<bool()>& reached) {
+    return nodes.RunUntil([&] {
+      if (near_ == nullptr && (near_ = *listener_->Accept()) != nullptr)
+        far_ = ConnectTo(network_, to_);
+      if (near_ != nullptr) {
+        Pass(*near_, *far_, sent, edit);
+        Pass(*far_, *near_, answered, nullptr);
+      }
+      return reached();
+    });
+  }
+
+  std::string sent, answered;
+  std::function<void(std::string&)> edit;  // may change each batch of the dialler's bytes
+
+ private:
+  static void Pass(net::Stream& from, net::Stream& to, std::string& record,
+                   const std::function<void(std::string&)>& change) {
+    std::string bytes;
+    ReadAvailable(from, bytes);
+    if (change && !bytes.empty()) change(bytes);
+    record += bytes;
+    for (std::string_view rest = bytes; !rest.empty();) {
+      const Result<std::size_t> taken = to.Write(rest);
+      rest.remove_prefix(taken.ok() ? *taken : rest.size());
+    }
+  }
+
+  SimNetwork& network_;
+  const TestNode& to_;
+  const std::unique_ptr<net::Listener> listener_;
+  std::unique_ptr<net::Stream> near_, far_;
+};
+
+PEERS_TEST(EncryptionTest, ASecretHidesMessagesUnlessANodeIsOlder, 4) {
+  constexpr std::uint32_t kNew = kEncryptionVersion, kOld = kEncryptionVersion - 1;
+  for (const auto& [dialler, listener] : {std::pair{kNew, kNew}, {kNew, kOld}, {kOld, kNew}}) {
+    for (const NodeId id : {1, 3}) {
+      TestNode& a = nodes.Add({.node = id, .security = kSecret, .version = dialler});
+      TestNode& b = nodes.Add({.node = 2, .security = kSecret, .version = listener});
+      Relay relay(network, a, b);
+      ASSERT_TRUE(relay.RunUntil(nodes, [&] { return !a.ups.empty() && !b.ups.empty(); }));
+      a->Send(2, Priority::kBulk, "a request");
+      b->Send(id, Priority::kUrgent, "its reply");
+      ASSERT_TRUE(
+          relay.RunUntil(nodes, [&] { return !a.messages.empty() && !b.messages.empty(); }));
+      EXPECT_THAT(b.messages, ElementsAre("a request"));
+      EXPECT_EQ(relay.sent.find("a request") == std::string::npos, dialler == listener);
+      EXPECT_EQ(relay.answered.find("its reply") == std::string::npos, dialler == listener);
+      a.transport.reset();
+      b.transport.reset();
+    }
+  }
+}
+
+PEERS_TEST(EncryptionTest, AChangedByteIsNeverAccepted, 4) {
+  TestNode &a = nodes.Add(1, kSecret), &b = nodes.Add(2, kSecret);
+  Relay relay(network, a, b);
+  ASSERT_TRUE(relay.RunUntil(nodes, [&] { return !a.ups.empty() && !b.ups.empty(); }));
+  relay.edit = [](std::string& bytes) { bytes.back() ^= 1; };
+  a->Send(2, Priority::kBulk, "a request");
+  EXPECT_TRUE(relay.RunUntil(nodes, [&] { return b.downs > 0 || !b.messages.empty(); }));
+  EXPECT_THAT(b.messages, ElementsAre());
+}
+
+PEERS_TEST(EncryptionTest, NobodyOnThePathCanPreventIt, 4) {
+  const std::string accept = FrameOf(FrameType::kAccept, std::string(1, '\0'));
+  for (const bool lowers_version : {true, false}) {
+    TestNode &a = nodes.Add(3, kSecret), &b = nodes.Add(2, kSecret);
+    Relay relay(network, a, b);
+    // The relay holds each frame back until it is complete, and then changes the hello or the
+    // proof.
+    std::string held;
+    int passed = 0;
+    relay.edit = [&](std::string& bytes) {
+      held += std::exchange(bytes, "");
+      const std::optional<std::string> payload =
+          passed < 2 ? PayloadAt(held, passed) : std::nullopt;
+      if (!payload) return;
+      if (passed++ == 0) {
+        Hello hello = *DecodeHello(*payload);
+        if (lowers_version) hello.version_max = kEncryptionVersion - 1;
+        bytes = Greeting(hello);
+      } else {
+        bytes = FrameOf(FrameType::kProof, *payload) + accept;
+      }
+    };
+    EXPECT_TRUE(relay.RunUntil(nodes, [&] { return !b.warnings.empty() || !b.ups.empty(); }));
+    EXPECT_TRUE(b.ups.empty());
+    EXPECT_THAT(b.warnings,
+                ElementsAre(testing::ContainsRegex(lowers_version ? "different secrets" : "TLS")));
+    a.transport.reset();
+    b.transport.reset();
+  }
+}
+
+PEERS_TEST(EncryptionTest, TheClusterVersionEndsClearText, 2) {
+  for (const bool old_dials : {true, false}) {
+    TestNode &a = nodes.Add(2, kSecret), &b = nodes.Add(4, kSecret);
+    TestNode& old = nodes.Add(
+        {.node = old_dials ? 1u : 3u, .security = kSecret, .version = kEncryptionVersion - 1});
+    a->SetClusterVersion(kEncryptionVersion - 1);
+    ASSERT_TRUE(nodes.Link(b, a) && (old_dials ? nodes.Link(old, a) : nodes.Link(a, old)));
+    a->SetClusterVersion(kEncryptionVersion);
+    EXPECT_FALSE(a->IsLinked(old.self.node));
+    nodes.RunFor(3 * kSecond);
+    EXPECT_EQ(a.ups.size(), 2u);
+    EXPECT_EQ(b.downs, 0);
+    for (TestNode* node : {&a, &old})
+      EXPECT_THAT(node->warnings, testing::Contains(HasSubstr("offers only clear text")));
+    for (TestNode* node : {&a, &b, &old}) node->transport.reset();
+  }
+}
+
 PEERS_TEST(AdmissionTest, IdleConnectionsAreBoundedAndDoNotKeepPeersOut, 1) {
   TestNode &a = nodes.Add(1, kSecret), &b = nodes.Add(2, kSecret);
   nodes.round_nanos = 50 * kMilli;

@@ -45,6 +45,17 @@ PEERS_TEST(ChannelTest, MessagesTravelBetweenThreadsBesideALink, 2) {
   }
 }
 
+PEERS_TEST(ChannelTest, AClusterThatEncryptsRefusesAChannelInClearText, 2) {
+  const PeerSecurity security{.secret = "sixteen or more bytes"};
+  TestNode& node = nodes.Add(2, security);
+  node->SetClusterVersion(kProtocolVersion);
+  PeerIdentity opener{{kCluster}, 1, 1, "a:1", kOldestVersion};
+  EXPECT_THAT(FailureOf(OpenChannel(network, nodes, node, opener, security)),
+              HasSubstr("offers only clear text"));
+  opener.version = kProtocolVersion;
+  EXPECT_EQ(FailureOf(OpenChannel(network, nodes, node, opener, security)), "");
+}
+
 PEERS_TEST(ChannelTest, OnlyTheCurrentClusterIsAdmitted, 2) {
   TestNode& node = nodes.Add({2, 0});
   for (const NodeId id : {1, 3}) {

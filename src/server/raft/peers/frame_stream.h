@@ -8,11 +8,13 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/try.h"
 #include "beachdb/result.h"
 #include "net/network.h"
+#include "net/tls_shared_key.h"
 #include "peers/byte_buffer.h"
 #include "peers/wire.h"
 
@@ -48,6 +50,13 @@ class FrameStream {
     return frame;
   }
 
+  // Passes all further bytes through TLS. After an error, the object may only be destroyed.
+  // REQUIRES: both buffers are empty.
+  Status StartTls(net::TlsSide side, std::string key) {
+    ASSIGN_OR_RETURN(stream_, net::StartTlsWithKey(std::move(stream_), side, std::move(key)));
+    return OkStatus();
+  }
+
   // Tells the poller about `interest` if it has changed. REQUIRES: the interest is set to nothing
   // before another poller or tag is used.
   Status Watch(net::Poller& poller, std::uint64_t tag, net::Interest interest) {
@@ -56,7 +65,7 @@ class FrameStream {
   }
 
  private:
-  const std::unique_ptr<net::Stream> stream_;
+  std::unique_ptr<net::Stream> stream_;
   ByteBuffer in_;
   ByteBuffer out_;
   net::Interest interest_;

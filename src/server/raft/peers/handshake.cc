@@ -20,6 +20,8 @@ namespace {
 // Each proof names its sender's role, so that it cannot be reflected as the other side's proof.
 constexpr std::string_view kDiallerRole = "BeachDB peer dialler";
 constexpr std::string_view kListenerRole = "BeachDB peer listener";
+// The proof for this role is never sent, and is the connection's pre-shared key.
+constexpr std::string_view kKeyRole = "BeachDB peer key";
 
 Error Refusal(std::string reason) { return {Code::kInvalidArgument, std::move(reason)}; }
 
@@ -82,6 +84,7 @@ Result<std::unique_ptr<Handshake>> Handshake::Answer(std::unique_ptr<net::Stream
 Status Handshake::Prepare(std::unique_ptr<net::Stream> stream, const PeerIdentity& self,
                           const PeerSecurity& security) {
   output_ = stream.get();
+  if (output_ != plain_) encryption_ = Encryption::kCertificates;
   frames_ = std::make_unique<FrameStream>(std::move(stream));
   frames_->out().Append(kMagic);
   secret_ = security.secret;
@@ -104,7 +107,8 @@ Status Handshake::Watch(net::Poller& poller, std::uint64_t tag) {
   const bool write = output_->shaking_hands()
                          ? step_ < Step::kClosing && output_->handshake_wants_to_write()
                          : !frames_->out().empty();
-  return frames_->Watch(poller, tag, {.read = step_ != Step::kSending, .write = write});
+  const bool read = step_ != Step::kProven && step_ != Step::kSending;
+  return frames_->Watch(poller, tag, {.read = read, .write = write});
 }
 
 void Handshake::Begin() {
@@ -116,9 +120,18 @@ void Handshake::Begin() {
 }
 
 void Handshake::Advance() {
+  ReadAndWrite();
+  if (step_ != Step::kProven || !frames_->out().empty()) return;
+  // Bytes that have arrived in clear text must not pass for encrypted ones.
+  if (!frames_->in().empty()) return Refuse("the peer has sent clear text in place of TLS");
+  if (const Status started = StartTls(); !started.ok()) return Abort(started.error().message());
+  ReadAndWrite();  // Only a read starts the TLS handshake.
+}
+
+void Handshake::ReadAndWrite() {
   if (step_ == Step::kClosing) {
     Linger();
-  } else if (step_ < Step::kSending) {
+  } else if (step_ < Step::kSending && step_ != Step::kProven) {
     const Result<std::size_t> got = frames_->Read(net::Stream::kReadMin);
     if (got.ok()) {
       Process();
@@ -137,7 +150,8 @@ void Handshake::Process() {
     frames_->in().Consume(kMagic.size());
     step_ = Step::kHello;
   }
-  while (step_ < Step::kSending) {
+  if (step_ == Step::kTls && !output_->shaking_hands()) AwaitDecision();
+  while (step_ < Step::kSending && step_ != Step::kProven) {
     const Result<std::optional<Frame>> frame = frames_->Next(kHandshakePayloadMax);
     if (!frame.ok()) return Refuse(frame.error().message());
     if (!*frame) return;
@@ -203,9 +217,26 @@ Status Handshake::OnProof(std::string_view payload) {
     ASSIGN_OR_RETURN(const std::string proof, ProofOf(kListenerRole));
     AppendFrame(frames_->out(), FrameType::kProof, proof);
   }
-  step_ = is_arbiter() ? Step::kOffer : Step::kVerdict;
+  if (own_.has_secret && !uses_tls() &&
+      std::min(own_.version_max, peer_.version) >= kEncryptionVersion) {
+    step_ = Step::kProven;
+  } else {
+    AwaitDecision();
+  }
   return OkStatus();
 }
+
+Status Handshake::StartTls() {
+  ASSIGN_OR_RETURN(std::string key, ProofOf(kKeyRole));
+  RETURN_IF_ERROR(frames_->StartTls(is_dialler_ ? net::TlsSide::kClient : net::TlsSide::kServer,
+                                    std::move(key)));
+  output_ = &frames_->stream();
+  encryption_ = Encryption::kSecret;
+  step_ = Step::kTls;
+  return OkStatus();
+}
+
+void Handshake::AwaitDecision() { step_ = is_arbiter() ? Step::kOffer : Step::kVerdict; }
 
 Result<std::string> Handshake::ProofOf(std::string_view role) const {
   if (secret_.empty()) return std::string();
@@ -255,14 +286,19 @@ void Handshake::Fail(Failure failure, Step step, const std::string& reason) {
 
 void Handshake::OnStreamError(const Error& error) {
   // A TLS stream distinguishes these two cases only by its message.
-  if (error.message() == "the peer does not use TLS") {
+  const bool lacks_tls = error.message() == "the peer does not use TLS";
+  const bool is_of_tls = error.message().starts_with("TLS: ");
+  if (encryption_ == Encryption::kSecret && (lacks_tls || is_of_tls)) {
+    // The peer has proven the secret, so something between the nodes has changed the bytes.
+    Fail(Failure::kRefused, Step::kClosed, error.message() + ": check the network");
+  } else if (lacks_tls) {
     output_ = plain_;
     frames_->out().Consume(frames_->out().size());
     frames_->out().Append(kMagic);
     Refuse(
         "only one side uses TLS: set peer-ca on all nodes or on none, and check that the address "
         "is a peer port");
-  } else if (error.message().starts_with("TLS: ")) {
+  } else if (is_of_tls) {
     // OpenSSL has already sent the reason as an alert.
     output_ = plain_;
     frames_->out().Consume(frames_->out().size());

@@ -1,11 +1,13 @@
 // One side of the handshake that starts every peer connection. It authenticates the peer, and
 // leaves the decision to admit the peer to its caller.
 //
-//   1. TLS, if it is configured.
+//   1. TLS, if certificates are configured.
 //   2. The dialler sends its hello, and the listener answers with its own. With TLS, each
 //      certificate must be valid for the host that its owner's hello advertises.
 //   3. The dialler proves that it knows the secret, and then the listener does.
-//   4. The node with the higher ID accepts or refuses. If it accepts, the other node, called the
+//   4. Nodes with a secret and no certificates start TLS, if both know kEncryptionVersion. The
+//      proofs cover the versions in the hellos, so nobody on the path can prevent this step.
+//   5. The node with the higher ID accepts or refuses. If it accepts, the other node, called the
 //      arbiter, decides. One node thus chooses among all connections between the two.
 //
 // A side that refuses sends its reason and then waits for the peer to close, because closing with
@@ -28,6 +30,9 @@
 
 namespace beachdb::cluster::peers {
 
+// From this version on, nodes that share a secret encrypt their connections.
+inline constexpr std::uint32_t kEncryptionVersion = 4;
+
 // Returns the reason why `self` must not use a connection to `peer`, as far as the two identities
 // alone determine it. Both sides get the same text.
 Status CheckCompatible(const PeerIdentity& self, const PeerIdentity& peer, Purpose purpose);
@@ -39,6 +44,8 @@ class Handshake {
     kStart,  // The magic has not arrived yet.
     kHello,
     kProof,
+    kProven,   // TLS starts as soon as this side's proof is written.
+    kTls,      // The TLS handshake of step 4 is in progress.
     kOffer,    // The arbiter waits for the other node to accept.
     kVerdict,  // The caller must call Accept, Refuse or Decline.
     kAnswer,   // The other node waits for the arbiter's verdict.
@@ -84,10 +91,11 @@ class Handshake {
   const std::string& reason() const { return reason_; }
   bool is_dialler() const { return is_dialler_; }
 
-  // These functions are valid once the step is past kProof.
+  // These functions are valid once the step is past kTls.
   const PeerIdentity& peer() const { return peer_; }
   Purpose purpose() const { return own_.purpose; }
   bool is_arbiter() const;
+  bool uses_tls() const { return encryption_ != Encryption::kNone; }
   bool peer_has_link() const { return peer_has_link_; }
   Spread peer_spread() const { return peer_spread_; }
   Spread dialler_spread() const { return is_dialler_ ? own_.spread : peer_spread_; }
@@ -96,15 +104,20 @@ class Handshake {
   std::unique_ptr<FrameStream> TakeStream() { return std::move(frames_); }
 
  private:
+  enum class Encryption : std::uint8_t { kNone, kCertificates, kSecret };
+
   Handshake() = default;
 
   Status Prepare(std::unique_ptr<net::Stream> stream, const PeerIdentity& self,
                  const PeerSecurity& security);
+  void ReadAndWrite();
   void Process();
   Status OnFrame(const Frame& frame);
   Status OnHello(std::string_view payload);
   Status OnProof(std::string_view payload);
   Result<std::string> ProofOf(std::string_view role) const;
+  Status StartTls();
+  void AwaitDecision();
   void OnStreamError(const Error& error);
   void Fail(Failure failure, Step step, const std::string& reason);
   void WriteOutput();
@@ -116,6 +129,7 @@ class Handshake {
   net::Stream* output_ = nullptr;
   std::string secret_;
   bool is_dialler_ = false;
+  Encryption encryption_ = Encryption::kNone;
   Hello own_;
   std::string peer_hello_;
   PeerIdentity peer_;

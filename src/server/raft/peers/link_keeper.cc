@@ -79,6 +79,15 @@ void LinkKeeper::Ban(std::vector<NodeId> nodes) {
   admission_.Ban(std::move(nodes));
 }
 
+void LinkKeeper::SetClusterVersion(std::uint32_t version) {
+  if (version < kEncryptionVersion || security_.secret.empty()) return;
+  MutexLock lock(mu_);
+  for (const auto& [node, link] : links_) {
+    if (!link->options().uses_tls) link->Close(ClearTextError(link->peer()));
+  }
+  admission_.RequireTls();
+}
+
 void LinkKeeper::RefuseAll(std::string reason) {
   MutexLock lock(mu_);
   admission_.RefuseAll(std::move(reason));
@@ -162,7 +171,7 @@ void LinkKeeper::ServeHandshake(LinkHandler& handler, std::uint64_t tag) {
 void LinkKeeper::InstallLink(LinkHandler& handler, const Admitted& admitted, std::uint64_t tag) {
   Handshake& handshake = *admitted.handshake;
   const PeerIdentity& peer = handshake.peer();
-  const Link::Options options{.tag = tag, .uses_tls = security_.tls_server.has_value()};
+  const Link::Options options{.tag = tag, .uses_tls = handshake.uses_tls()};
   const auto link = std::make_shared<Link>(handshake.TakeStream(), self_, peer, options, now_);
   link->SetPoller(poller_);
   const std::shared_ptr<Link> old = std::exchange(links_[peer.node], link);

@@ -48,6 +48,7 @@ class LinkKeeper {
   // Any thread may call the remaining functions.
   void Wake() { poller_->Wake(); }
   void Ban(std::vector<NodeId> nodes) EXCLUDES(mu_);
+  void SetClusterVersion(std::uint32_t version) EXCLUDES(mu_);
   void RefuseAll(std::string reason) EXCLUDES(mu_);
   std::optional<PeerIdentity> ForeignCaller() const EXCLUDES(mu_);
   void SetTargets(std::vector<Transport::Target> targets) EXCLUDES(mu_);

@@ -41,6 +41,7 @@ struct NodeConfig {
   std::string host = "127.0.0.1";
   std::string advertised = {};  // The default is the address of the listener.
   std::uint8_t sides = 0;
+  std::uint32_t version = kProtocolVersion;
 };
 
 // One end of several flows of numbered messages, which checks the guarantees of flows.h.
@@ -189,6 +190,7 @@ class TestNodes {
     listeners.push_back(*network_.Listen({config.host, config.port}));
     node.port = listeners[0]->address().port;
     node.self = {{config.cluster}, config.node, nodes_.size(), listeners[0]->address().ToString()};
+    node.self.version = config.version;
     if (!config.advertised.empty()) node.self.address = config.advertised;
     node.transport =
         *Transport::Start(network_, std::move(listeners), node.self, config.security, nodes_.size(),

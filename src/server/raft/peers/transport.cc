@@ -43,6 +43,10 @@ class OwnedTransport final : public Transport, private peers::LinkThread::Owner 
 
   void Ban(std::vector<NodeId> nodes) override { keeper_->Ban(banned_ = std::move(nodes)); }
 
+  void SetClusterVersion(std::uint32_t version) override {
+    if (version > cluster_version_) keeper_->SetClusterVersion(cluster_version_ = version);
+  }
+
   void RefuseAll(std::string reason) override { keeper_->RefuseAll(std::move(reason)); }
 
   std::optional<PeerIdentity> ForeignCaller() const override { return keeper_->ForeignCaller(); }
@@ -137,6 +141,7 @@ class OwnedTransport final : public Transport, private peers::LinkThread::Owner 
   PeerHandler& handler_;
   std::map<NodeId, KnownLink> known_;
   std::vector<NodeId> banned_;
+  std::uint32_t cluster_version_ = 0;
   const std::unique_ptr<peers::LinkKeeper> keeper_;
   peers::LinkThread thread_;
   std::atomic<bool> has_thread_{false};

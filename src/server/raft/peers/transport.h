@@ -80,6 +80,9 @@ class Transport : public GroupLinks {
   virtual void SetTargets(std::vector<Target> targets) = 0;
   // Closes the links to these nodes, and refuses their connections. Replaces any earlier list.
   virtual void Ban(std::vector<NodeId> nodes) = 0;
+  // Reports the version of the cluster, which never falls. Once it is kEncryptionVersion, a node
+  // with a secret closes its links in clear text, and refuses such connections.
+  virtual void SetClusterVersion(std::uint32_t version) = 0;
   // Refuses all further connections, after their authentication. The peers log `reason`.
   virtual void RefuseAll(std::string reason) = 0;
   // Returns an authenticated node that has dialled this one, and has a cluster other than this

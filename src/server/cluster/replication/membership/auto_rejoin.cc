@@ -182,7 +182,7 @@ Result<NodeIdentity> RejoinWhenGranted(const NodeContext& context, NodeStatus& s
   service::Shard& shard = context.shard;
   const std::string& directory = shard.directory;
   Lobby lobby(context, status, options);
-  RETURN_IF_ERROR(lobby.Open(old.cluster));
+  RETURN_IF_ERROR(lobby.Open(old.cluster, old.version));
   ASSIGN_OR_RETURN(const bool is_granted, AwaitGrant(context, lobby, old.node, damage));
   if (!is_granted) {
     ASSIGN_OR_RETURN(const Rejoined renamed, RejoinAs(directory, options.engine, context.id));

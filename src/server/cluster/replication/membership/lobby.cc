@@ -58,7 +58,7 @@ std::string DescribeUnlistedPeer(const PeerIdentity& peer) {
       peer.address, cluster != 0 ? " of the cluster " + IdText(cluster) : "");
 }
 
-Status Lobby::Open(ClusterId cluster) {
+Status Lobby::Open(ClusterId cluster, std::uint32_t version) {
   service::Service& service = context_.service;
   cluster_ = cluster;
   const PeerIdentity self{
@@ -66,6 +66,7 @@ Status Lobby::Open(ClusterId cluster) {
   ASSIGN_OR_RETURN(transport_, Transport::Start(context_.network, LendListeners(options_), self,
                                                 options_.security, service.environment.Seed(),
                                                 service.logger, *this));
+  transport_->SetClusterVersion(version);
   std::vector<Transport::Target> targets;
   for (const std::string& seed : options_.peers) {
     if (seed != self.address) targets.push_back({0, seed});

@@ -49,8 +49,9 @@ class Lobby final : private PeerHandler {
   Lobby(const NodeContext& context, NodeStatus& status, const NodeOptions& options)
       : context_(context), status_(status), options_(options) {}
 
-  // Starts to accept peers, and to dial those of cluster-peers. `cluster` may be 0.
-  Status Open(ClusterId cluster);
+  // Starts to accept peers, and to dial those of cluster-peers. `cluster` may be 0. `version` is
+  // the latest version of that cluster that the node has stored.
+  Status Open(ClusterId cluster, std::uint32_t version = kFirstVersion);
 
   // Returns the linked nodes as of the latest Wait. Without a cluster, they are only those for
   // which MayJoinWith holds.

@@ -52,8 +52,13 @@ void SnapshotExchange::OnOffer(NodeId from, const SnapshotOffer& offer) {
   const Member* const leader = group_.members().Find(from);
   fetcher_.Start(
       [this, address = peers_.AddressOf(leader != nullptr ? *leader : Member{from}),
-       seed = context_.service.environment.Seed()] {
-        return Channel::Open(context_.network, address, self_, security_, seed, 2 * kSecond);
+       version = peers_.VersionOf(from),
+       seed = context_.service.environment.Seed()]() -> Result<std::unique_ptr<Channel>> {
+        auto channel =
+            Channel::Open(context_.network, address, self_, security_, seed, 2 * kSecond);
+        // An older process at the sender's address would send its snapshot in clear text.
+        if (!channel.ok() || (*channel)->peer().version >= version) return channel;
+        return Error(Code::kIoError, "a node of an older release has answered at " + address);
       },
       offer.index_min);
 }
