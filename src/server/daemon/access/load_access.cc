@@ -227,7 +227,7 @@ Status CheckPeersUseTls(const Settings& settings) {
   for (const std::string_view name : {"tls-replication", "tls-cluster"}) {
     if (settings.peer_ca.empty() && protocol::Is(settings.ignored.Get(name).value_or(""), "yes")) {
       return InvalidArgument(fmt::format(
-          "{} is yes, but the traffic between nodes would not be encrypted: set peer-ca", name));
+          "{} is yes, but the nodes would not check each other's certificates: set peer-ca", name));
     }
   }
   return OkStatus();
@@ -256,6 +256,7 @@ Result<Access> LoadAccess(const Settings& settings, service::Users* current) {
   if (settings.cluster != service::kClusterOff) {
     RETURN_IF_ERROR(CheckPeersUseTls(settings));
     ASSIGN_OR_RETURN(access.peers, LoadPeerSecurity(settings));
+    RETURN_IF_ERROR(CheckPeerExposure(settings, access));
   }
   RETURN_IF_ERROR(CheckExposure(settings, access));
   if (settings.access.protected_mode == true && settings.insecure == 0 && NeedsNoPassword(access) &&

@@ -120,7 +120,8 @@ constexpr Setting kSettings[] = {
          "the first host of bind, and the option is required if that is a wildcard address."),
     Text("peer-secret-file", "FILE", &Settings::peer_secret_file, kAtStart,
          "File with a secret of at least 16 bytes that all nodes of the cluster share. The nodes "
-         "use it to authenticate each other. It does not encrypt their traffic."),
+         "use it to authenticate each other and to encrypt their traffic. A cluster with a login "
+         "needs this option or peer-ca."),
     Text("peer-ca", "FILE", &Settings::peer_ca, kByReload,
          "PEM file with CA certificates for mutual TLS between nodes. Each node presents tls-cert, "
          "which one of these CAs must have signed for its advertise-host, and for both server and "
