@@ -84,6 +84,9 @@ process_runs() {
   [[ $state != Z ]] || ((threads > 1))
 }
 
+# create_peer_secret FILE: writes a new secret that only this account can read.
+create_peer_secret() { (umask 077 && od -An -tx1 -N32 /dev/urandom | tr -d ' \n' > "$1"); }
+
 # start_node N auto|init|join|off [OPTION...]: starts a node, and does not wait for it to be ready.
 # The node looks for its cluster at the peer ports of nodes 1 to 3.
 start_node() {

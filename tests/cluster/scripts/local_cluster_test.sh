@@ -24,6 +24,8 @@ use_cluster "$BEACHDB_CLUSTER_DIR" "$port"
 says 0 "redis-cli -p $port " start "$port"
 beach_at 2 put conch spiral
 pids=$(node_pid 1 && node_pid 2)
+[ "$(stat -c '%a %s' "$cluster_dir/peer-secret")" = "600 64" ] || fail "there is no private peer secret"
+grep -q peer-secret-file "/proc/$(node_pid 1)/cmdline" || fail "the nodes do not use the secret"
 
 stop_node 3 KILL
 [[ $(beach_at 1 cluster shard --hash 0 2>&1) == *"was not watched: connecting to "* ]] ||
