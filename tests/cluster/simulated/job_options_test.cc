@@ -70,6 +70,21 @@ CLUSTER_TEST(JobOptionsTest, BeforeVersion4ANodeSetsItsOwnOptionsOfStreams) {
               HasSubstr(R"("idmp-maxsize" 7)"));
 }
 
+// Release 0.5.0 does not know that value, so its nodes would keep the previous one.
+CLUSTER_TEST(JobOptionsTest, BeforeVersion4OnlyTheFlagTurnsReceiptsOff) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kOldestVersion;
+  Form(3);
+  EXPECT_THAT(Ask(0, "CONFIG SET job-queues off"), HasSubstr("needs cluster version 4"));
+  EXPECT_EQ(Ask(0, "CONFIG GET job-queues"), R"(["job-queues" ""])");
+  for (int i = 0; i < 3; ++i) {
+    node(i).version = cluster::kProtocolVersion;
+    SetFlags(*this, i, {{"job-queues", "off"}});
+    Restart(i);
+    AwaitVoters(3);
+  }
+  for (int i = 0; i < 3; ++i) AwaitJobQueues(*this, i, "off");
+}
+
 CLUSTER_TEST(JobOptionsTest, ASnapshotBringsTheStoredValues) {
   Form(3);
   const int behind = LeaveAFollowerBehind(*this);

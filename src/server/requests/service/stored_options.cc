@@ -37,9 +37,16 @@ bool NamesStoredOption(std::string_view word) {
 
 const Setting& SettingNamed(std::string_view name) { return *FindSetting(name).value(); }
 
-Status CheckClusterVersion(const Call& call, std::string_view name) {
-  if (call.service.cluster == nullptr || !name.starts_with("stream-idmp") ||
-      call.service.cluster->status()->version >= cluster::kStoredFlagsVersion)
+Status CheckClusterVersion(const Call& call, std::string_view name, std::string_view value) {
+  if (call.service.cluster == nullptr) return OkStatus();
+  const std::uint32_t version = call.service.cluster->status()->version;
+  // A node of release 0.5.0 would ignore this value, and keep the previous one.
+  if (name == "job-queues" && value == "off" && version < cluster::kElementsVersion) {
+    return InvalidArgument(fmt::format(
+        "job-queues off needs cluster version {}; upgrade all nodes with the flag --job-queues off",
+        cluster::kElementsVersion));
+  }
+  if (!name.starts_with("stream-idmp") || version >= cluster::kStoredFlagsVersion)
     return OkStatus();
   return InvalidArgument(fmt::format("{} needs cluster version {}; upgrade all nodes", name,
                                      cluster::kStoredFlagsVersion));
@@ -92,7 +99,7 @@ Status WriteStoredOption(Call& call, const Setting& setting, const std::string& 
         fmt::format("the cluster stores {} for all nodes, so set {} with a command of its own",
                     setting.name, EscapeBytes(call.args[other])));
   }
-  RETURN_IF_ERROR(CheckClusterVersion(call, setting.name));
+  RETURN_IF_ERROR(CheckClusterVersion(call, setting.name, value));
   return WriteOptionRecord(call, setting.name, value);
 }
 
