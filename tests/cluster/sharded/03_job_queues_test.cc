@@ -5,6 +5,7 @@
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/simulated/job_steps.h"
 #include "tests/cluster/simulated/option_steps.h"
+#include "tests/support/job_samples.h"
 
 namespace beachdb::cluster_test {
 namespace {
@@ -87,17 +88,18 @@ SHARDED_TEST(ShardedJobQueuesTest, ADigestHasTheTicketOfALostReply) {
   ConfirmByNextPop(*this, worker, queue, leader);
 }
 
-SHARDED_TEST(ShardedJobQueuesTest, ACloseConfirmsNothingAfterTheLossOfAnObserver) {
+// Celery drops its task if it cannot record it on the lost node.
+SHARDED_TEST(ShardedJobQueuesTest, AfterTheLossOfAnObserverACloseConfirmsAllButATaskOfCelery) {
   settings.job_queues = "*q";
   settings.job_queues_hold = 4 * kSecond;
   FormFixed();
-  const std::string queue = KeyIn(4, "q");
-  Pass(4000);
-  EXPECT_EQ(Ask(0, "RPUSH " + queue + " first second\nLPOP " + queue), "2, \"first\"");
-  WaitUntil("the close has confirmed", [&] { return ServiceOf(LeaderOf(4)).jobs.confirmed == 1; });
+  const std::string queue = KeyIn(4, "q"), task = job_samples::CeleryTask("dropped");
+  EXPECT_EQ(Connect(0).AskWords({"RPUSH", queue, "first", task}), "2");
   Crash(kOutsider);
-  EXPECT_EQ(Ask(0, "LPOP " + queue), "\"second\"");
-  EXPECT_THAT(Ask(0, "BLPOP " + queue + " 20"), HasSubstr("second"));
+  EXPECT_THAT(Ask(0, "BLPOP " + queue + " 1"), HasSubstr("first"));
+  WaitUntil("the close has confirmed", [&] { return ServiceOf(LeaderOf(4)).jobs.confirmed == 1; });
+  EXPECT_THAT(Ask(0, "BLPOP " + queue + " 1"), HasSubstr("dropped"));
+  EXPECT_THAT(Ask(0, "BLPOP " + queue + " 20"), HasSubstr("dropped"));
 }
 
 }  // namespace

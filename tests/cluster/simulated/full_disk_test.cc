@@ -15,6 +15,7 @@ namespace {
 
 CLUSTER_TEST(FullDiskTest, EveryMemberAppliesRemovalsAndReceiptsWithoutItsReserve) {
   settings.job_queues = "q*";
+  settings.job_queues_trust_close = 0;
   Form(3);
   EXPECT_EQ(Ask(0, "RPUSH q a b c d e\nHSET h a 1 b 2"), "5, 2");
   for (int i = 0; i < 3; ++i) machine(i).faults().LimitSpace(100'000);
@@ -27,7 +28,6 @@ CLUSTER_TEST(FullDiskTest, EveryMemberAppliesRemovalsAndReceiptsWithoutItsReserv
   }
   EXPECT_THAT(Ask(0, "SET a 1"), HasSubstr("TRYAGAIN no space"));
   EXPECT_EQ(Ask(1, "BLPOP q 0"), R"(["q" "a"])");
-  // After this refusal, the close of the connection does not confirm the pop.
   EXPECT_THAT(Ask(0, "SET a 1"), HasSubstr("TRYAGAIN no space"));
   EXPECT_EQ(Ask(2, "RPOPLPUSH q to\nLREM q 0 c\nHDEL h a\nDEL to"), R"("e", 1, 1, 1)");
   for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "LRANGE q 0 -1\nHLEN h"), R"(["b" "d"], 1)");
