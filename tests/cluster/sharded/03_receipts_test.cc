@@ -247,6 +247,21 @@ RECEIPT_TEST(TheJobOfAWorkerThatIsCutOffReturnsAndALateConfirmationLeavesItAlone
   EXPECT_EQ(ledger->FindOpenJob(), job);
 }
 
+RECEIPT_TEST(TheShortestHoldTimeConfirmsOnlyTheWorkerThatIsNotCutOff) {
+  settings.job_queues_hold = kSecond;
+  FormWithLedger();
+  const int i = Forwarder();
+  SimLan::Host& host = lan.AddHost(world.clock());
+  RespClient healthy = Connect(i), cut_off(host, Port(i));
+  ledger->AllowConfirmation(TakeJob(healthy, queue));
+  const std::string job = TakeJob(cut_off, queue);
+  Pass(100);
+  lan.Block(host, machine(i).network());
+  ExpectReturn(job, queue);
+  EXPECT_EQ(ledger->confirmed(), 1u);
+  Heal();
+}
+
 // Celery closes its connection as soon as it has failed to record the task, and so does a proxy
 // that has dropped the reply. The new leader knows the receipts only from the database.
 RECEIPT_TEST(OnlyItsRecordEndsTheReceiptOfATaskAlsoAfterAnElection) {
