@@ -424,6 +424,12 @@ $(need_redis)
 scripts/bench/bench-eviction $(ARGS)
 endef
 
+define bench.first-load ## the CPU time of the load of Redis's files, beside Redis: 5 minutes
+$(call build,beachd,test)
+$(need_redis)
+scripts/bench/bench-first-load $(ARGS)
+endef
+
 define bench.instructions ## the same as make bench-instructions
 scripts/setup/install-packages bench
 scripts/setup/install-rust
@@ -437,6 +443,11 @@ scripts/setup/install-packages run
 $(need_npm)
 scripts/setup/install-npm-packages bindings/node build/node-package
 scripts/bench/bench-node $(ARGS)
+endef
+
+define bench.peer-secret ## the CPU time of a cluster's writes, without and with encryption: 3 minutes
+$(call build,beach beachd,test)
+scripts/bench/bench-peer-secret
 endef
 
 define bench.program ## only build bin/bench, with the newest RocksDB and LMDB or those in ENGINES=folder
