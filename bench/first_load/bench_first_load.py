@@ -100,6 +100,16 @@ def write_files(redis: str, folder: Path, section: Section, elements: int) -> in
         return int(client.call("DBSIZE"))
 
 
+def count_keys(client: Client) -> int:
+    """Scans the keys, because DBSIZE of beachd estimates beyond a million."""
+    cursor, count = b"0", 0
+    while True:
+        cursor, keys = client.call("SCAN", cursor, "COUNT", 10_000)
+        count += len(keys)
+        if cursor == b"0":
+            return count
+
+
 def measure(name: str, work: Path, arguments: argparse.Namespace) -> list[str]:
     section, files, copy = SECTIONS[name], work / name, work / "copy"
     keys = write_files(arguments.redis, files, section, arguments.elements)
@@ -111,8 +121,8 @@ def measure(name: str, work: Path, arguments: argparse.Namespace) -> list[str]:
             with loaded_server(program, copy, section) as (node, client):
                 await_idle([node], 600)
                 seconds.append(node.cpu_seconds())
-                # Beyond a million keys, beachd estimates their number.
-                expect("the share of loaded keys", round(client.call("DBSIZE") / keys, 1), 1)
+                if len(seconds) == 1:
+                    expect(f"the number of keys in {name}", count_keys(client), keys)
             shutil.rmtree(copy)
     size = sum(path.stat().st_size for path in files.rglob("*") if path.is_file())
     of_redis, of_beachd = (statistics.median(seconds) for seconds in times)
