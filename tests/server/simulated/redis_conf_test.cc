@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "daemon/access/load_access.h"
+#include "predecessor/redis_files.h"
 #include "service/auth/access_directives.h"
 #include "service/directives/directive_values.h"
 #include "tests/server/simulated/config_fixture.h"
@@ -333,7 +334,7 @@ TEST_F(RedisConfTest, EachDbfilenameHasItsOwnFolder) {
     return Loaded({"redis-server", "--dir", directory_, "--dbfilename", name}, "dir");
   };
   EXPECT_EQ(folder("dump.rdb"), usual);
-  EXPECT_EQ(folder("shop.rdb"), usual + "-shop.rdb");
+  EXPECT_EQ(folder("shop.rdb"), usual);
 
   // Release 0.5.0 has loaded shop.rdb. Its folder is expected even while it is not mounted.
   Write("beachd-loaded.txt", "# beachd has loaded\n0123abcd 20 shop.rdb\n");
@@ -341,10 +342,15 @@ TEST_F(RedisConfTest, EachDbfilenameHasItsOwnFolder) {
   MakeDatabase("beachd-data");
   EXPECT_EQ(folder("shop.rdb"), usual);
   EXPECT_THAT(folder("wiki.rdb"), HasSubstr("beachd-data has one"));
-  Write("beachd-data/DBFILENAME", "shop.rdb\n");
+  std::string owner = predecessor::OwnerLine("shop.rdb");
+  Write("beachd-data/DBFILENAME", owner);
   EXPECT_EQ(folder("shop.rdb"), usual);
   EXPECT_EQ(folder("wiki.rdb"), usual + "-wiki.rdb");
   EXPECT_EQ(folder("dump.rdb"), usual + "-dump.rdb");
+
+  owner[0] = 'S';
+  Write("beachd-data/DBFILENAME", owner);
+  EXPECT_THAT(folder("shop.rdb"), HasSubstr("DBFILENAME is damaged"));
 }
 
 TEST_F(RedisConfTest, AFileCannotSilentlyLeaveTheDatabaseOfAnImage) {

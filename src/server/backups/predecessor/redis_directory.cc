@@ -89,7 +89,7 @@ Status RedisDirectory::NameOwner() const {
   if (settings_.redis_dir.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const bool has_owner, fs_.Exists(JoinPath(settings_.dir, kOwnerName)));
   if (has_owner) return OkStatus();
-  return ReplaceFileDurably(fs_, settings_.dir, kOwnerName, settings_.dbfilename + "\n");
+  return ReplaceFileDurably(fs_, settings_.dir, kOwnerName, OwnerLine(settings_.dbfilename));
 }
 
 Status RedisDirectory::ExamineAndBlock() {

@@ -55,7 +55,18 @@ bool IsMountPoint(const std::filesystem::path& folder) {
 // Returns whether the database has recorded another dbfilename.
 bool HasOtherOwner(const std::filesystem::path& folder, const service::Settings& settings) {
   const auto owner = PosixFileSystem().ReadFile(folder / predecessor::kOwnerName, PATH_MAX);
-  return owner.ok() && *owner != settings.dbfilename + "\n";
+  return owner.ok() && predecessor::IsIntactOwnerLine(*owner) &&
+         *owner != predecessor::OwnerLine(settings.dbfilename);
+}
+
+Status CheckOwnerIsKnown(const std::string& folder) {
+  const std::string path = JoinPath(folder, predecessor::kOwnerName);
+  const auto owner = PosixFileSystem().ReadFile(path, PATH_MAX);
+  if (!owner.ok() || predecessor::IsIntactOwnerLine(*owner)) return OkStatus();
+  return service::InvalidArgument(
+      path +
+      " is damaged, so the database may be that of another dbfilename: delete the file, and first "
+      "start the server that has used this folder");
 }
 
 // Returns the database's folder in Redis's directory `outer`. `usual` are the places in which a
@@ -78,10 +89,7 @@ std::filesystem::path FolderIn(const std::filesystem::path& outer,
     if (!(has_owner ? HasOtherOwner(place, settings) : has_loaded_other)) return place;
     is_shared = true;
   }
-  if (is_shared || has_loaded_other) return own;
-  // The marker must still refuse a start without the database, and a mount must still hold it.
-  const bool is_expected = marker.ok() || fresh.filename() == kFormerFolder;
-  return is_expected || settings.dbfilename == service::Settings().dbfilename ? fresh : own;
+  return is_shared || has_loaded_other ? own : fresh;
 }
 
 bool MayLoadRedisFiles(const service::Settings& settings) {
@@ -197,6 +205,7 @@ Status CheckForUnusedData(service::Settings& settings, DirSource source,
                           const std::string& directive_dir, const std::string& image_dir) {
   const std::filesystem::path in_image = (std::filesystem::path(image_dir) / "").parent_path();
   ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
+  RETURN_IF_ERROR(CheckOwnerIsKnown(chosen));
   std::set<std::string> folders = {chosen};
   for (const std::string& folder : {directive_dir, in_image.parent_path().string()}) {
     if (folder.empty()) continue;
