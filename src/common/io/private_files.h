@@ -6,8 +6,18 @@
 
 namespace beachdb {
 
+// Returns the umask with which the program has started, for the files that hold no data.
+inline ::mode_t InheritedUmask() {
+  static const ::mode_t inherited = [] {
+    const ::mode_t mask = ::umask(0);
+    ::umask(mask);
+    return mask;
+  }();
+  return inherited;
+}
+
 // Adds the rights of other accounts to the umask, and leaves those of the owner and the group.
 // REQUIRES: no other thread has been started.
-inline void HideNewFilesFromOthers() { ::umask(::umask(0) | S_IRWXO); }
+inline void HideNewFilesFromOthers() { ::umask(InheritedUmask() | S_IRWXO); }
 
 }  // namespace beachdb

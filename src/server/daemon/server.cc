@@ -16,6 +16,7 @@
 #include "daemon/saving/saver.h"
 #include "daemon/startup/copied_clock.h"
 #include "inspector/archive_search.h"
+#include "io/private_files.h"
 #include "predecessor/takeover.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
@@ -138,9 +139,10 @@ Status Server::Start(const Access& access) {
     std::ranges::move(more, std::back_inserter(listeners_));
   }
   if (!settings.unix_socket.empty()) {
-    ASSIGN_OR_RETURN(
-        listeners_.emplace_back(),
-        network.Listen({.path = settings.unix_socket, .mode = settings.access.socket_mode}));
+    std::uint16_t mode = settings.access.socket_mode;
+    if (mode == 0) mode = static_cast<std::uint16_t>(ACCESSPERMS & ~InheritedUmask());
+    ASSIGN_OR_RETURN(listeners_.emplace_back(),
+                     network.Listen({.path = settings.unix_socket, .mode = mode}));
   }
   RETURN_IF_ERROR(OpenDatabase());
   RETURN_IF_ERROR(redis_directory_.Open());

@@ -12,6 +12,7 @@
 
 #include "io/blocking_write.h"
 #include "io/posix_error.h"
+#include "io/private_files.h"
 
 namespace beachdb::server {
 namespace {
@@ -58,7 +59,7 @@ Status BackgroundProcess::WritePidFile(const std::string& path) {
   if (file >= 0) {
     // The file holds no secret, and monitors of other accounts read it.
     if (struct stat about{}; ::fstat(file, &about) == 0 && S_ISREG(about.st_mode))
-      ::fchmod(file, (about.st_mode & ACCESSPERMS) | S_IROTH);
+      ::fchmod(file, (about.st_mode & ACCESSPERMS) | (S_IROTH & ~InheritedUmask()));
     ::close(file);
     pid_file_ = path;
   }
