@@ -28,21 +28,25 @@ Error NoSpaceForJobs() {
           "drain the queues, or free disk space"};
 }
 
-bool FreeSpaceMeter::IsNearlyFull(const Shard& shard) {
+FreeSpaceMeter::FreeSpaceMeter(const Shard& shard)
+    : shard_(shard), view_(shard.db.fs().Enter(shard.directory)) {}
+
+bool FreeSpaceMeter::IsNearlyFull() {
   constexpr std::uint64_t kIntervalNanos = 100 * kMillisecond;
-  const Service& service = shard.service;
+  const Service& service = shard_.service;
   const std::uint64_t mark = LowSpaceMark(service.settings);
   const std::uint64_t now = service.clock.MonotonicNanos();
   if (now < measure_at_ && unmeasured_bytes_ < mark / 16) return is_nearly_full_;
   measure_at_ = now + kIntervalNanos;
   unmeasured_bytes_ = 0;
-  const Result<std::uint64_t> free_bytes = shard.db.fs().FreeSpace(shard.directory);
+  const Result<std::uint64_t> free_bytes =
+      view_.ok() ? (*view_)->FreeSpace(shard_.directory) : view_.error();
   if (!std::exchange(has_failed_, !free_bytes.ok()) && has_failed_)
     service.logger.Warning("cannot measure the free disk space: " + free_bytes.error().message());
   is_nearly_full_ = free_bytes.ok() && *free_bytes < 2 * mark;
-  if (is_nearly_full_ && !shard.job_options.selects_keys()) {
+  if (is_nearly_full_ && !shard_.job_options.selects_keys()) {
     // A small volume is always below the mark. Without an option, it must still take jobs.
-    const Result<RangeEstimate> data = shard.db.Current()->EstimateRange();
+    const Result<RangeEstimate> data = shard_.db.Current()->EstimateRange();
     is_nearly_full_ = !data.ok() || *free_bytes < data->bytes;
   }
   return is_nearly_full_;

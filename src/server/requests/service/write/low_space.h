@@ -4,8 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "beachdb/result.h"
+#include "io/file_system.h"
 
 namespace beachdb::service {
 
@@ -24,14 +26,18 @@ Error NoSpaceForJobs();
 // Measures the free disk space of a standalone server. Thread safety: none.
 class FreeSpaceMeter {
  public:
+  explicit FreeSpaceMeter(const Shard& shard);
+
   // Returns whether less than twice the low-space mark is free. Unless job-queues selects keys,
   // the database must also be larger than the free space. It measures ten times per second,
   // and more often under large writes. If that fails, it logs the error and returns false.
-  bool IsNearlyFull(const Shard& shard);
+  bool IsNearlyFull();
   void NoteWritten(std::uint64_t bytes) { unmeasured_bytes_ += bytes; }
 
  private:
-  std::uint64_t measure_at_ = 0;  // in monotonic nanoseconds
+  const Shard& shard_;
+  const Result<std::shared_ptr<FileSystem>> view_;  // It follows the directory through a rename.
+  std::uint64_t measure_at_ = 0;                    // in monotonic nanoseconds
   std::uint64_t unmeasured_bytes_ = 0;
   bool is_nearly_full_ = false;
   bool has_failed_ = false;

@@ -87,7 +87,7 @@ void Sequencer::Evaluate(Proposal& proposal, FairQueue& waiting) {
   std::swap(proposal.batch, spare_batch_);
   proposal.failure = shard_.health.halted();
   if (!proposal.failure.ok()) proposal.may_write = MayWrite::kNothing;
-  proposal.writes.refuses_jobs = GuardsJobQueues(shard_) && free_space_.IsNearlyFull(shard_);
+  proposal.writes.refuses_jobs = GuardsJobQueues(shard_) && free_space_.IsNearlyFull();
 
   proposal.follows_unsynced = unsynced_;
   Evaluator evaluator(shard_, {.writes = &proposal.writes}, log_.BeginTurn());

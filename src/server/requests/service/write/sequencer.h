@@ -68,7 +68,7 @@ class Sequencer {
   Service& service_;
   Shard& shard_;
   ClockRecorder clocks_{*shard_.db.Current(), service_.logger};
-  FreeSpaceMeter free_space_;
+  FreeSpaceMeter free_space_{shard_};
   bool unsynced_ = false;  // True if the database may contain writes that are not durable yet.
   std::uint64_t apply_nanos_ = 0;  // how long the latest batch took to be written and synced
   WriteBatch spare_batch_;         // an empty batch, whose memory the next turn reuses
