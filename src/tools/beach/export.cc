@@ -401,7 +401,6 @@ Result<std::vector<int>> OtherDatabases(Remote& server) {
   std::vector<int> databases;
   const Client::Words requests[] = {{"SELECT", "1"}, {"SELECT", "0"}};
   const std::vector<Answer> answers = server.Pipeline(requests);
-  RETURN_IF_ERROR(answers[1].status);
   if (const Status& selected = answers[0].status; !selected.ok()) {
     // With redis-cluster-mode, the server has only database 0.
     if (selected.error().code() == Code::kInvalidArgument &&
@@ -410,6 +409,7 @@ Result<std::vector<int>> OtherDatabases(Remote& server) {
     return selected.error().WithContext(
         "cannot list the databases (--select N exports only one): ");
   }
+  RETURN_IF_ERROR(answers[1].status);
   for (int database = 1; database < service::kDatabases; ++database) databases.push_back(database);
   return databases;
 }
