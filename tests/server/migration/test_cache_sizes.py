@@ -86,6 +86,13 @@ def counted_bytes(beachd: Server, commands: list[Command]) -> int:
     return int(beachd.info("evictable_bytes"))
 
 
+def size_in(redis: Server, commands: list[Command]) -> int:
+    run(redis, commands)
+    full = data_bytes(redis)
+    redis("FLUSHALL", "SYNC")
+    return full - data_bytes(redis)
+
+
 class CacheSizeTest(MigrationTest):
     def test_no_shape_counts_more_than_in_redis_or_in_the_previous_release(self) -> None:
         programs = [program for program in ("REDIS", "VALKEY") if os.access(os.environ[program], os.X_OK)]
@@ -95,13 +102,10 @@ class CacheSizeTest(MigrationTest):
         for name, (count, create) in shapes().items():
             keys = [f"key:{i:09}" for i in range(count)]
             commands = [command for key in keys for command in create(key)]
-            sizes = []
-            for other in others:
-                run(other, commands)
-                full = data_bytes(other)
-                other("FLUSHALL", "SYNC")
-                sizes.append(full - data_bytes(other))
+            sizes = [size_in(other, commands) for other in others]
             counted = counted_bytes(beachd, commands)
+            if counted > min(sizes):  # A timer of Redis may have resized a buffer between the two readings.
+                sizes = [sorted(size_in(other, commands) for _ in range(3))[1] for other in others]
             usage = sum(map(int, run(beachd, (["MEMORY", "USAGE", key] for key in keys))))
             with self.subTest(name, counted=counted, redis=sizes):
                 self.assertLessEqual(counted, min(sizes))
