@@ -64,7 +64,7 @@ chmod 600 "$work/peer-secret"
 sed -E "/^# cluster = /,\$ s/^# ([a-z-]+ = )/\1/; s,/etc/beachdb/,$work/," "$root/packaging/beachd.toml" > "$work/node.toml"
 check "the server takes the commented cluster options" "advertise-host cluster cluster-peers peer-secret-file" \
   "$("$BEACHDB_BIN_DIR/beachd" --config "$work/node.toml" --check-config |
-    sed -nE '/^appendonly /d; s/^([a-z-]+) = "(auto|db1\..*|.*peer-secret)"$/\1/p' | sort | xargs)"
+    sed -nE '/^(appendonly|save-for) /d; s/^([a-z-]+) = "(auto|db1\..*|.*peer-secret)"$/\1/p' | sort | xargs)"
 check "the service runs only programs that every system with the package has" "/bin/sh /usr/bin/beachd" \
   "$(sed -n 's/^Exec[A-Za-z]*=\([^ ]*\).*/\1/p' "$root/packaging/beachd.service" | sort -u | xargs)"
 

@@ -135,6 +135,7 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   succeeded.insert({"sync", "psync", "beach.page", "beach.confirm", "beach.return"});
   succeeded.insert({"beach.function", "beach.shared", "beach.stage"});
   succeeded.insert("beach.archive");  // The model's server has no archive.
+  succeeded.insert("bgrewriteaof");   // It has no append-only files either.
   const int version = peer.Version();
   for (const Row& row : AllRows()) {
     EXPECT_TRUE(row.since > version || succeeded.contains(row.command()))

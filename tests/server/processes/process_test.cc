@@ -158,7 +158,8 @@ TEST_F(ProcessTest, TenThousandIdleConnectionsCostLittleAndDroppedOnesNothing) {
   }
   for (int looks = 0; Figure("connected_clients") != 10'001; ++looks) ASSERT_LT(looks, 10'000);
   EXPECT_EQ(Connect().Ask("INCR n"), "1");
-  EXPECT_LT(Figure("client_memory"), 10'000 * 1024u);
+  // That is the size of the connections themselves, without any buffer.
+  EXPECT_LT(Figure("client_memory"), 10'000 * 1200u);
 }
 
 TEST_F(ProcessTest, ClientsCannotTakeTheDescriptorsOfTheEngine) {

@@ -97,7 +97,7 @@ imports 'committed\tv' rocks-transactions
 said "only prepared are left out"
 refuses 6 "finish its transactions" rocks-prepared
 refuses 6 "pass --duplicates-as-keys" lmdb-duplicates
-imports '0k\0000\00000a\0000\0000\t\n0k\0000\00000b\0000\0000\t' lmdb-duplicates --duplicates-as-keys
+imports '0k\\x00\\x000a\\x00\\x00\t\n0k\\x00\\x000b\\x00\\x00\t' lmdb-duplicates --duplicates-as-keys
 
 refuses 2 "is a TTL database" rocks-ttl
 refuses 2 "does not end with a write time" rocks --ttl 0
@@ -108,7 +108,7 @@ said "they have expired: 1"
 said expires
 
 refuses 6 "pass --skip-unfit" rocks-unfit
-imports 'k\tv\n\xff\xff\tv' rocks-unfit --skip-unfit
+imports 'k\tv\n\\xff\\xff\tv' rocks-unfit --skip-unfit
 said "because of their size: 2"
 said "which beachd reserves for itself: 1"
 

@@ -101,7 +101,7 @@ TEST(RaftEntryTest, AnInvalidTicketOrOneWithoutItsReplyIsCorruption) {
       [](ForwardResult& result) { result.commands = 0; },
       [](ForwardResult& result) { result.tickets[0].number = 0; },
       [](ForwardResult& result) { result.tickets[0].hold_seconds = 0; },
-      [](ForwardResult& result) { result.tickets[0].taker = ReceiptTicket::Taker{3}; }};
+      [](ForwardResult& result) { result.tickets[0].taker = ReceiptTicket::Taker{5}; }};
   for (const Damage damage : damages) {
     Entry entry = EntryWithTicket();
     damage(entry.forwards[1]);

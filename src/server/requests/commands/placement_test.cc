@@ -42,7 +42,9 @@ TEST(PlacementTest, CommandsThatRunOnAnyNodeDoNotWrite) {
   for (const CommandSpec& spec : BuiltinCommands().all()) {
     const std::vector<std::string_view> args(8, spec.name);
     const bool is_local = Place(args, 0).kind == kNode;
-    EXPECT_FALSE(is_local && spec.route == Route::kWrite) << spec.name;
+    // A save follows the earlier writes only on a standalone server, and changes no key.
+    const bool writes = spec.route == Route::kWrite && !spec.is(Special::kStartsSave);
+    EXPECT_FALSE(is_local && writes) << spec.name;
   }
 }
 
