@@ -52,7 +52,8 @@ void PopAtRandom(ShardedCluster& sim, Random& random) {
     std::string lines = fmt::format("SELECT {}\n", random.OneIn(4) ? 15 : 0);
     if (random.OneIn(2)) {
       lines += fmt::format(fmt::runtime(kPushes[type]), queue, i, random.Uniform(3));
-      worker.Ask(shard == 4 ? lines : lines + "\nPEXPIREAT " + queue + " 9000000000000");
+      if (shard != 4) lines += fmt::format("\nPEXPIREAT {} 9000000000000", queue);
+      worker.Ask(lines);
     } else {
       sim.Ask(0, lines + fmt::format("{} {} {}", kPops[type][random.Uniform(2)], queue,
                                      1 + random.Uniform(4)));

@@ -178,8 +178,8 @@ TEST(TornEndTest, CompleteCommandsAfterATearProveDamage) {
 
 TEST(TornEndTest, AValueWithCommandsMayBeTornAtAnyByte) {
   const std::string reply = RespRequest({"whelk", "conch"});
-  for (const std::string& value :
-       {Set("a") + Set("b") + Set("c"), Set("a") + " and text", "cached: " + reply + reply}) {
+  for (const std::string& value : {Set("a") + Set("b") + Set("c"), Set("a") + " and text",
+                                   fmt::format("cached: {0}{0}", reply)}) {
     const std::string command = RespRequest({"HSET", "k", "first", value, "second", value});
     for (std::size_t size = 0; size < command.size(); ++size)
       EXPECT_FALSE(IsDamage(command.substr(0, size))) << value << " at " << size;

@@ -115,7 +115,7 @@ struct Volume {
   }
   void Remove(const std::string& path) { EXPECT_TRUE(RemoveTree(disk, path).ok()); }
 
-  bool IsBlocked() {
+  bool IsBlocked() const {
     const std::string path = std::string("/redis/") + kManifest;
     return disk.Has(path) && disk.Contents(path).starts_with("BeachDB ");
   }

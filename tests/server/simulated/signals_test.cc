@@ -77,7 +77,7 @@ SIM_TEST(SignalsTest, APipelineThatIsSplitAtAnyByteGetsASignalOnlyIfItHasApplied
   for (const std::string& lines :
        {"RPUSH n 1\n" + push, push + "RPUSH n 1\n", "RPUSH n 1\nGET a\n" + push,
         push + "GET a\nRPUSH n 1\n", "MULTI\nRPUSH n 1\nEXEC\n" + push,
-        push + "MULTI\nRPUSH n 1\nEXEC\n", "GET a\n" + push + push + "RPUSH n 1\n",
+        push + "MULTI\nRPUSH n 1\nEXEC\n", fmt::format("GET a\n{0}{0}RPUSH n 1\n", push),
         "BLPOP tokens 1\n" + push, "LPOP messages\n" + push, push + "LPOP messages\n"}) {
     for (std::size_t split = 0; split < lines.size(); ++split) {
       Ask("DEL n tokens messages\nRPUSH tokens 1\nRPUSH messages {}");

@@ -77,8 +77,9 @@ Result<bool> SnapshotWriter::Get(std::string_view key, std::string& value) {
   }
   if (!is_body_flushed_ && key.starts_with(types::kBodyPrefix)) return false;
   ASSIGN_OR_RETURN(std::optional<std::string> stored, db_->Get(key));
-  if (stored) value = *std::move(stored);
-  return stored.has_value();
+  if (!stored) return false;
+  value = *std::move(stored);
+  return true;
 }
 
 Status SnapshotWriter::Scan(std::string_view from, std::string_view to, ScanOrder order,
