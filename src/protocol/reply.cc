@@ -57,9 +57,9 @@ char* StoreSizeLine(char* at, std::size_t size) {
 
 std::string_view ErrorWord(std::string_view message) {
   for (const std::string_view word :
-       {"ERR", "TRYAGAIN", "UNKNOWN", "CONFLICT", "NOAUTH", "NOPERM", "WRONGPASS", "NOPROTO",
-        "EXECABORT", "BUSYKEY", "WRONGTYPE", "NOSCRIPT", "BUSYGROUP", "NOGROUP", "UNBLOCKED",
-        "INVALIDOBJ", "READONLY", "CROSSSLOT", "MOVED", "LOADING"}) {
+       {"ERR",       "TRYAGAIN",   "UNKNOWN",  "CONFLICT",  "NOAUTH",   "NOPERM",    "WRONGPASS",
+        "NOPROTO",   "EXECABORT",  "BUSYKEY",  "WRONGTYPE", "NOSCRIPT", "BUSYGROUP", "NOGROUP",
+        "UNBLOCKED", "INVALIDOBJ", "READONLY", "CROSSSLOT", "MOVED",    "LOADING"}) {
     if (message.starts_with(word) && message.substr(word.size()).starts_with(' ')) return word;
   }
   return {};

@@ -156,7 +156,8 @@ class Server final : private service::Host {
   service::PipelineQueue* QueueOf(const service::Pipeline& pipeline);
   void SubmitAll(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);
-  void StopReactors(Reactor::AfterClients after, std::function<void()> then = [] {});
+  void StopReactors(
+      Reactor::AfterClients after, std::function<void()> then = [] {});
   // Closes all connections, and saves while the node still takes part in its cluster.
   Status SaveAfterLastClient();
   // Closes the connections whose SHUTDOWN has waited for the save, and tells them of its failure.

@@ -133,7 +133,7 @@ struct Settings {
   RelaxedAtomic supervised;
 
   // The other fields are not options. They describe how the server was configured.
-  std::string config_file;  // an absolute path, or empty
+  std::string config_file;         // an absolute path, or empty
   bool starts_like_redis = false;  // The program has Redis's name, or has read a redis.conf.
   bool has_valkey_name = false;
   GivenValues ignored;
