@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include <fmt/format.h>
+
 #include "base/random.h"
 #include "service/jobs/repeats.h"
 #include "service/write/low_space.h"
