@@ -459,6 +459,21 @@ TEST(PredecessorTest, ALoadIntoAnotherDirectoryDoesNotCountForThisOne) {
   EXPECT_EQ(slower.disk.Contents(kMarker), "first");
 }
 
+TEST(PredecessorTest, AServerRefusesTheUsualFolderOnceAnotherOneHasTakenIt) {
+  const std::string owner = "/redis/beachd-data/DBFILENAME";
+  Volume volume(Files{{"dump.rdb", Rdb()}});
+  volume.settings.dir = "/redis/beachd-data";
+  EXPECT_EQ(volume.Serve(), R"("1")");
+  volume.settings.dbfilename = "wiki.rdb";
+  EXPECT_THAT(volume.Serve(), HasSubstr("belongs to a server with another dbfilename"));
+
+  volume.settings.dbfilename = "dump.rdb";
+  volume.Put(owner, "D" + volume.disk.Contents(owner).substr(1));
+  EXPECT_THAT(volume.Serve(), HasSubstr("DBFILENAME is damaged"));
+  volume.Remove(owner);
+  EXPECT_EQ(volume.Serve(), R"("1")");
+}
+
 TEST(PredecessorTest, AnInterruptedLoadStartsAgain) {
   std::string commands;
   for (int i = 0; i < 600; ++i) commands += Aof(fmt::format("INCR a|SET key{0} {0:0500}", i));

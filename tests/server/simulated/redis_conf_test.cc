@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "daemon/access/load_access.h"
-#include "predecessor/redis_files.h"
+#include "predecessor/folder_owner.h"
 #include "service/auth/access_directives.h"
 #include "service/directives/directive_values.h"
 #include "tests/server/simulated/config_fixture.h"
@@ -335,6 +335,8 @@ TEST_F(RedisConfTest, EachDbfilenameHasItsOwnFolder) {
   };
   EXPECT_EQ(folder("dump.rdb"), usual);
   EXPECT_EQ(folder("shop.rdb"), usual);
+  Write("dump.rdb", "the snapshot of a server that may start at the same time");
+  EXPECT_EQ(folder("shop.rdb"), usual + "-shop.rdb");
 
   // Release 0.5.0 has loaded shop.rdb. Its folder is expected even while it is not mounted.
   Write("beachd-loaded.txt", "# beachd has loaded\n0123abcd 20 shop.rdb\n");
@@ -342,15 +344,10 @@ TEST_F(RedisConfTest, EachDbfilenameHasItsOwnFolder) {
   MakeDatabase("beachd-data");
   EXPECT_EQ(folder("shop.rdb"), usual);
   EXPECT_THAT(folder("wiki.rdb"), HasSubstr("beachd-data has one"));
-  std::string owner = predecessor::OwnerLine("shop.rdb");
-  Write("beachd-data/DBFILENAME", owner);
+  Write("beachd-data/DBFILENAME", predecessor::OwnerLine("shop.rdb"));
   EXPECT_EQ(folder("shop.rdb"), usual);
   EXPECT_EQ(folder("wiki.rdb"), usual + "-wiki.rdb");
   EXPECT_EQ(folder("dump.rdb"), usual + "-dump.rdb");
-
-  owner[0] = 'S';
-  Write("beachd-data/DBFILENAME", owner);
-  EXPECT_THAT(folder("shop.rdb"), HasSubstr("DBFILENAME is damaged"));
 }
 
 TEST_F(RedisConfTest, AFileCannotSilentlyLeaveTheDatabaseOfAnImage) {

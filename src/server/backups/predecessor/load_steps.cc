@@ -9,6 +9,7 @@
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "predecessor/earlier_database.h"
+#include "predecessor/folder_owner.h"
 #include "predecessor/marker.h"
 #include "predecessor/replay.h"
 #include "predecessor/saved_position.h"
@@ -98,6 +99,7 @@ Status LoadSteps::Run(const RedisFolder& folder, const RedisFiles& files, bool r
   RETURN_IF_ERROR(replaces ? Lock() : CheckUnused());
   Status built = replaces ? BuildAndSetAside(plan) : BuildFirst(plan);
   if (built.ok()) built = StorePosition(plan);
+  if (built.ok()) built = RecordOwner(fs_, settings_);
   if (!built.ok()) {
     Status undone = Undo();
     if (undone.ok())
@@ -175,6 +177,8 @@ Status LoadSteps::Undo() {
   ASSIGN_OR_RETURN(const DataDirectory own, DataDirectory::Read(fs_, directory_));
   if (own.has(kPendingLoadName)) {
     RETURN_IF_ERROR(cluster::RemoveMarker(fs_, directory_, kSavedPositionName));
+    if (!own.has(kPendingReplacementName))
+      RETURN_IF_ERROR(cluster::RemoveMarker(fs_, directory_, kOwnerName));
     RETURN_IF_ERROR(target_.Abandon());
     RETURN_IF_ERROR(cluster::RemoveMarker(fs_, directory_, kPendingLoadName));
   }

@@ -14,6 +14,7 @@
 #include "format/file_names.h"
 #include "predecessor/append_only_folder.h"
 #include "predecessor/fingerprint.h"
+#include "predecessor/folder_owner.h"
 #include "predecessor/saved_position.h"
 #include "raft_store/missing_files.h"
 #include "server_base/data_directory.h"
@@ -56,9 +57,10 @@ Status RedisDirectory::WriteMarker() const {
 }
 
 Status RedisDirectory::Open() {
+  RETURN_IF_ERROR(CheckOwner(fs_, settings_));
   RETURN_IF_ERROR(CheckPosition());
   Abandon();
-  if (const Status named = NameOwner(); !named.ok())
+  if (const Status named = RecordOwner(fs_, settings_); !named.ok())
     node_.logger.Warning("cannot store dbfilename with the database: " + named.error().message());
   Status blocked = ExamineAndBlock();
   if (blocked.ok()) return blocked;
@@ -83,13 +85,6 @@ Status RedisDirectory::CheckPosition() const {
       "load the snapshot, run `{}`; to keep the database, run `rm {}`",
       settings_.dir, LoadCommand(settings_),
       ShellWord(JoinPath(settings_.dir, kSavedPositionName))));
-}
-
-Status RedisDirectory::NameOwner() const {
-  if (settings_.redis_dir.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(const bool has_owner, fs_.Exists(JoinPath(settings_.dir, kOwnerName)));
-  if (has_owner) return OkStatus();
-  return ReplaceFileDurably(fs_, settings_.dir, kOwnerName, OwnerLine(settings_.dbfilename));
 }
 
 Status RedisDirectory::ExamineAndBlock() {

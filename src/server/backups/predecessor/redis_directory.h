@@ -68,7 +68,6 @@ class RedisDirectory {
   std::string temporary_path() const;
   Status WriteMarker() const;
   Status CheckPosition() const;
-  Status NameOwner() const;
   Status ExamineAndBlock();
   // Returns the fingerprints of those files that have the present state, if any snapshot had it.
   std::optional<Fingerprints> FilesWithAllWrites() const;

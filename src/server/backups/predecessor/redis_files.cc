@@ -9,7 +9,6 @@
 
 #include <fmt/format.h>
 
-#include "base/crc32c.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "format/file_names.h"
@@ -63,14 +62,6 @@ Result<RedisFiles> ChooseSnapshot(FileSystem& fs, const service::Settings& setti
 }
 
 }  // namespace
-
-std::string OwnerLine(std::string_view dbfilename) {
-  return fmt::format("{} {:08x}\n", dbfilename, crc32c::Value(dbfilename));
-}
-
-bool IsIntactOwnerLine(std::string_view line) {
-  return line == OwnerLine(line.substr(0, line.rfind(' ')));
-}
 
 std::string FolderOfInstance(const service::Settings& settings) {
   return "beachd-data-" + settings.dbfilename;

@@ -12,11 +12,6 @@
 namespace beachdb::predecessor {
 
 inline constexpr std::string_view kMarkerName = "beachd-loaded.txt";
-// This file in the database's folder holds the dbfilename of the server that uses the folder.
-inline constexpr std::string_view kOwnerName = "DBFILENAME";
-// Returns the contents of that file, and whether contents have not been damaged.
-std::string OwnerLine(std::string_view dbfilename);
-bool IsIntactOwnerLine(std::string_view line);
 
 // Returns the folder of a server that shares Redis's directory with another one.
 std::string FolderOfInstance(const service::Settings& settings);

@@ -13,6 +13,7 @@
 #include "format/member_files.h"
 #include "predecessor/earlier_database.h"
 #include "predecessor/fingerprint.h"
+#include "predecessor/folder_owner.h"
 #include "predecessor/load_steps.h"
 #include "predecessor/marker.h"
 #include "predecessor/redis_files.h"
@@ -36,6 +37,7 @@ class Takeover {
   Takeover(service::Service& node, const TakeoverChecks& checks) : node_(node), checks_(checks) {}
 
   Status Run() {
+    RETURN_IF_ERROR(CheckOwner(fs_, settings_));
     RETURN_IF_ERROR(
         steps_.Recover().WithContext("cannot end the interrupted load of Redis's files: "));
     ASSIGN_OR_RETURN(own_, DataDirectory::Read(fs_, directory_));

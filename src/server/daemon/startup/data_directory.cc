@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <climits>
 #include <filesystem>
 #include <set>
 #include <string_view>
@@ -20,6 +19,7 @@
 #include "format/member_files.h"
 #include "io/file_system.h"
 #include "io/labelled_file.h"
+#include "predecessor/folder_owner.h"
 #include "predecessor/marker.h"
 #include "predecessor/redis_files.h"
 #include "service/errors.h"
@@ -52,21 +52,16 @@ bool IsMountPoint(const std::filesystem::path& folder) {
          (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-// Returns whether the database has recorded another dbfilename.
 bool HasOtherOwner(const std::filesystem::path& folder, const service::Settings& settings) {
-  const auto owner = PosixFileSystem().ReadFile(folder / predecessor::kOwnerName, PATH_MAX);
-  return owner.ok() && predecessor::IsIntactOwnerLine(*owner) &&
-         *owner != predecessor::OwnerLine(settings.dbfilename);
+  return predecessor::HasOtherOwner(PosixFileSystem(), folder, settings);
 }
 
-Status CheckOwnerIsKnown(const std::string& folder) {
-  const std::string path = JoinPath(folder, predecessor::kOwnerName);
-  const auto owner = PosixFileSystem().ReadFile(path, PATH_MAX);
-  if (!owner.ok() || predecessor::IsIntactOwnerLine(*owner)) return OkStatus();
-  return service::InvalidArgument(
-      path +
-      " is damaged, so the database may be that of another dbfilename: delete the file, and first "
-      "start the server that has used this folder");
+// Returns whether the server should leave the usual folder to another one, which may start at the
+// same time.
+bool ExpectsOtherServer(const std::filesystem::path& outer, const service::Settings& settings) {
+  if (settings.dbfilename == service::Settings().dbfilename) return false;
+  const auto files = predecessor::InspectFolder(PosixFileSystem(), settings, outer);
+  return files.ok() && !files->others.empty();
 }
 
 // Returns the database's folder in Redis's directory `outer`. `usual` are the places in which a
@@ -83,13 +78,16 @@ std::filesystem::path FolderIn(const std::filesystem::path& outer,
   const bool has_loaded_other = marker.ok() && predecessor::NamesOtherSnapshot(*marker, settings);
   bool is_shared = false;
   for (const std::filesystem::path& place : usual) {
-    if (!ShowsDatabase(place)) continue;
+    if (!ShowsDatabase(place) && !HasOtherOwner(place, settings)) continue;
     std::error_code unreadable;
     const bool has_owner = std::filesystem::exists(place / predecessor::kOwnerName, unreadable);
     if (!(has_owner ? HasOtherOwner(place, settings) : has_loaded_other)) return place;
     is_shared = true;
   }
-  return is_shared || has_loaded_other ? own : fresh;
+  if (is_shared || has_loaded_other) return own;
+  // The marker must still refuse a start without the database, and a mount must still hold it.
+  const bool is_expected = marker.ok() || fresh.filename() == kFormerFolder;
+  return is_expected || !ExpectsOtherServer(outer, settings) ? fresh : own;
 }
 
 bool MayLoadRedisFiles(const service::Settings& settings) {
@@ -205,7 +203,6 @@ Status CheckForUnusedData(service::Settings& settings, DirSource source,
                           const std::string& directive_dir, const std::string& image_dir) {
   const std::filesystem::path in_image = (std::filesystem::path(image_dir) / "").parent_path();
   ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
-  RETURN_IF_ERROR(CheckOwnerIsKnown(chosen));
   std::set<std::string> folders = {chosen};
   for (const std::string& folder : {directive_dir, in_image.parent_path().string()}) {
     if (folder.empty()) continue;
