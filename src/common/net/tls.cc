@@ -289,7 +289,7 @@ class TlsStream final : public Stream {
     const Error error = TlsError(Code::kIoError, "TLS");
     if (why == SSL_ERROR_ZERO_RETURN) return Error(Code::kShutDown, "the peer has ended TLS");
     broken_ = true;
-    if (const long verdict = SSL_get_verify_result(ssl()); verdict != X509_V_OK) {
+    if (const long verdict = SSL_get_verify_result(ssl()); key_.empty() && verdict != X509_V_OK) {
       return Error(Code::kIoError, error.message() + ": " + X509_verify_cert_error_string(verdict));
     }
     return failure_.ok() ? error : failure_.error();
