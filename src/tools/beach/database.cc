@@ -1,5 +1,6 @@
 #include "tools/beach/database.h"
 
+#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -109,7 +110,9 @@ void NoteOtherOwner(const std::string& directory) {
   struct stat info {};
   if (::geteuid() != 0 || ::stat(directory.c_str(), &info) != 0 || info.st_uid == 0) return;
   // Through the group, the owner can at least read the new files.
-  if (::setegid(info.st_gid) != 0) Say("beach", "note: cannot use the group of " + directory);
+  const passwd* const owner = ::getpwuid(info.st_uid);
+  if (::setegid(owner != nullptr ? owner->pw_gid : info.st_gid) != 0)
+    Say("beach", "note: cannot use the group of the owner of " + directory);
   Say("beach",
       fmt::format(
           "note: {0} belongs to user {1}, who may be unable to open the files that root creates in "

@@ -48,7 +48,7 @@ Result<DatabaseUse> OpenToRead(const Common& common);
 Result<std::string> ArgumentBytes(const Common& common, const std::string& text);
 
 // Call this before creating files in a directory. If root does so in that of another user, the
-// function prints a note, and gives the new files the group of the directory.
+// function prints a note, and gives the new files that user's group.
 void NoteOtherOwner(const std::string& directory);
 
 }  // namespace beachdb::tools

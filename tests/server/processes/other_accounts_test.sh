@@ -67,6 +67,8 @@ check "a directory with a snapshot may be that of Redis" "755 644" mode data dat
 check "the server closes its files there" "" open_to_others data/CURRENT data/*.sst
 restart_with_open_files checkpoint --redis-dir checkpoint
 check "it leaves Redis's directory open" "755 640" mode checkpoint checkpoint/CURRENT
+restart_with_open_files loaded --unix-socket loaded/socket
+check "and one with the socket" "755 640" mode loaded loaded/CURRENT
 chmod 1777 salvaged
 restart_with_open_files salvaged
 check "and a shared one too" "1777 640" mode salvaged salvaged/CURRENT
@@ -79,9 +81,9 @@ check "the log, which may hold the token, is closed" 640 mode old.log
 stop_beachd
 
 # ---- root in the directory of a service
-if [ "$(id -u)" = 0 ] && chown -R 999:998 loaded 2> /dev/null; then
+if [ "$(id -u)" = 0 ] && chown -R nobody loaded 2> /dev/null; then
   beach --db loaded put whelk banded
-  check "the service can read what root has created" "" find loaded ! -group 998
+  check "the service can read what root has created" "" find loaded -user root ! -group "$(id -g nobody)"
 else
   echo "left out: only root can create files for another user"
 fi

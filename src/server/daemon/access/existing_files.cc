@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "base/try.h"
@@ -30,6 +32,12 @@ Result<bool> HideFromOthers(const std::string& path) {
 }
 
 bool IsOwnFolder(const service::Settings& settings, const predecessor::DataDirectory& folder) {
+  // Other accounts may need to reach these two.
+  for (const std::filesystem::path shared : {settings.unix_socket, settings.pid_file}) {
+    std::error_code absent;
+    const std::filesystem::path parent = std::filesystem::absolute(shared, absent).parent_path();
+    if (std::filesystem::equivalent(parent, settings.dir, absent)) return false;
+  }
   struct stat about {};
   return ::stat(settings.dir.c_str(), &about) == 0 && about.st_uid == ::geteuid() &&
          (about.st_mode & S_ISVTX) == 0 && settings.dir != settings.redis_dir &&
