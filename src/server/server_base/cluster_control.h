@@ -17,6 +17,8 @@
 
 namespace beachdb::cluster {
 
+class ClientRound;
+
 // The hash of one key range on one node, as of the log entry that asked for the comparison.
 struct Checksum {
   std::uint64_t index = 0;  // 0 if the node has finished no comparison since it started
@@ -187,6 +189,10 @@ class ClusterControl {
 
   // Sends a SCAN cursor to the other members, so that the scan can continue on any of them.
   virtual void ShareCursor(std::uint64_t cursor, const std::string& key) = 0;
+
+  // Sends the round's action to the nodes that it awaits, and notes their answers in it. It does
+  // not block. Only a node's root group implements it.
+  virtual void BeginClientRound(const std::shared_ptr<ClientRound>& /*round*/) {}
 };
 
 }  // namespace beachdb::cluster

@@ -102,11 +102,13 @@ SHARDED_TEST(ShardedEvictionTest, LeadersWithoutTheFlagsKeepTheDatabasesAndTheFe
 SHARDED_TEST(ShardedEvictionTest, PausedLeadersEvictNothingUntilThePauseEnds) {
   FormFixed();
   CacheUser user(*this, "allkeys-lru");
-  for (int i = 0; i < kOutsider; ++i) ASSERT_EQ(Ask(i, "CLIENT PAUSE 600000 WRITE"), "OK");
+  // The outsider does not pause, so that it can fill the cache.
+  for (int i = 0; i < kOutsider; ++i)
+    ServiceOf(i).pause.Begin(service::Pause::Mode::kWrites, service::kForever);
   user.WriteColdKeys(kOutsider, 2 * CacheUser::kCapacity);
   Pass(10'000);  // The shards may fall asleep meanwhile.
   EXPECT_GT(user.CachedKeys(kOutsider), 2 * CacheUser::kCapacity);
-  for (int i = 0; i < kOutsider; ++i) ASSERT_EQ(Ask(i, "CLIENT UNPAUSE"), "OK");
+  ASSERT_EQ(Ask(0, "CLIENT UNPAUSE"), "OK");
   Pass(10'000);
   EXPECT_LE(user.CachedKeys(kOutsider), CacheUser::kCapacity);
 }

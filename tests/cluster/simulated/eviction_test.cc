@@ -232,7 +232,8 @@ CLUSTER_TEST(ClusterEvictionTest, ANodeOfVersion3GetsTheSizesWithoutTheSparedOne
 CLUSTER_TEST(ClusterEvictionTest, APausedLeaderEvictsNothingAndDelaysNoForwardedWrite) {
   Form(3);
   CacheUser user(*this, "allkeys-lru");
-  ASSERT_EQ(Ask(0, "CLIENT PAUSE 600000 WRITE"), "OK");
+  // Only the leader pauses, as it does for a client of Redis Cluster.
+  ServiceOf(0).pause.Begin(service::Pause::Mode::kWrites, service::kForever);
   user.WriteColdKeys(1, 2 * CacheUser::kCapacity);
   Pass(2500);
   EXPECT_GT(user.CachedKeys(1), 2 * CacheUser::kCapacity);

@@ -143,6 +143,10 @@ void ClusterNode::ShareCursor(std::uint64_t cursor, const std::string& key) {
   shared().loop_inbox.Post([&](LoopInput& input) { input.messages.push_back(std::move(message)); });
 }
 
+void ClusterNode::BeginClientRound(const std::shared_ptr<ClientRound>& round) {
+  shared().loop_inbox.Post([&](LoopInput& input) { input.client_rounds.push_back(round); });
+}
+
 // ---- sharding -----------------------------------------------------------------------------------
 
 void ClusterNode::AskLeader(std::string message) {

@@ -55,6 +55,7 @@ class ClusterNode final : public GroupNode {
   void Close();  // REQUIRES: no thread calls Step any more.
 
   void ShareCursor(std::uint64_t cursor, const std::string& key) override;
+  void BeginClientRound(const std::shared_ptr<ClientRound>& round) override;
 
   // Returns the watches that the root's children continue. Call it once, after seal() has a value.
   std::vector<OpenWatch> TakeOpenWatches() { return shared().sequencer.open_watches.Take(); }

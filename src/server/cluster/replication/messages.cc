@@ -41,6 +41,14 @@ bool HasUnknownKeyState(const PeerMessage& message) {
   return begun != nullptr && std::ranges::any_of(begun->keys, is_unknown);
 }
 
+// The reply to an unknown action would confirm something that the node has not done.
+bool HasUnknownClientAction(const PeerMessage& message) {
+  const auto* const request = std::get_if<ClientRequest>(&message);
+  return request != nullptr &&
+         (request->action.what > ClientAction::What::kUnpause ||
+          request->action.victims.type > ClientConditions::Type::kReplication);
+}
+
 // Returns the commands that the message carries, or null.
 auto* ForwardIn(auto& message) {
   auto* const read = std::get_if<RemoteRead>(&message);
@@ -107,7 +115,7 @@ std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
   decoder(kind);
   DecodeFields(kind, decoder, *message);
   if (kind >= kMessageKinds || !DecodeMessageExtensions(decoder, *message) || !decoder.ok() ||
-      !decoder.rest().empty() || HasUnknownKeyState(*message))
+      !decoder.rest().empty() || HasUnknownKeyState(*message) || HasUnknownClientAction(*message))
     message.reset();
   return message;
 }

@@ -16,6 +16,7 @@
 #include "replication/shards/shard_frame.h"
 #include "replication/time/cluster_clock.h"
 #include "server_base/cache_report.h"
+#include "server_base/client_round.h"
 #include "server_base/cluster_control.h"
 #include "server_base/name_filter.h"
 #include "service/command_spec.h"
@@ -409,6 +410,21 @@ struct SourceSleep {
   }
 };
 
+// Asks a member to close, pause or resume its clients (see client_exchange.h).
+struct ClientRequest {
+  std::uint64_t number = 0;
+  ClientAction action;
+
+  static void Fields(auto& self, auto& visit) { visit(self.number, self.action); }
+};
+
+struct ClientReply {
+  std::uint64_t number = 0;
+  std::uint64_t killed = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.number, self.killed); }
+};
+
 // The order is part of the protocol, so NodeReport keeps its place, although it travels only inside
 // a HealthReport. A ForwardResult with no commands means that the leader had no memory for the
 // forward.
@@ -418,7 +434,7 @@ using PeerMessage =
                  Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest,
                  WatchesBegun, CommitNotice, FormingState, RejoinRequest, RejoinReply, ShardFrame,
                  ShardingChange, Observe, Digest, RemoteRead, RemoteReadResult, EndReads,
-                 SleepNotice, SourceSleep, CacheReport>;
+                 SleepNotice, SourceSleep, CacheReport, ClientRequest, ClientReply>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

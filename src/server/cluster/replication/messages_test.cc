@@ -51,5 +51,18 @@ TEST(PeerMessageTest, SparedSizesFollowTheUnchangedBytesOfACacheReport) {
   EXPECT_FALSE(DecodeMessage(plain + '\6' + '\0')) << "an empty extension is omitted";
 }
 
+TEST(PeerMessageTest, AClientRequestMustHaveAKnownActionAndType) {
+  ClientRequest request{7, {.what = ClientAction::What::kKill, .victims = {.user = "u"}}};
+  const std::string bytes = EncodeMessage(request);
+  EXPECT_EQ(HexEncode(bytes), "2207000000000001017500");
+  EXPECT_EQ(EncodeMessage(DecodeMessage(bytes).value()), bytes);
+  EXPECT_EQ(HexEncode(EncodeMessage(ClientReply{7, 2})), "230702");
+  for (const std::size_t offset : {2, 4}) {
+    std::string unknown = bytes;
+    unknown[offset] = 4;
+    EXPECT_FALSE(DecodeMessage(unknown)) << offset;
+  }
+}
+
 }  // namespace
 }  // namespace beachdb::cluster

@@ -24,7 +24,8 @@ RootLoop::Parts::Parts(RootLoop& loop, std::unique_ptr<RaftLoop> raft_loop)
       forming(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, loop.seeds_),
       second_cluster(loop.context_, loop.identity_, *loop.transport_, group),
       former(loop.context_, *loop.transport_, group),
-      caches(loop.context_, *loop.transport_, *loop.peers_) {}
+      caches(loop.context_, *loop.transport_, *loop.peers_),
+      clients(loop.context_, *loop.transport_) {}
 
 RootLoop::RootLoop(const NodeContext& context, NodeStatus& status, SharedLinks& shared_links,
                    NodeIdentity identity, PeerSecurity security, std::vector<std::string> seeds)
@@ -166,6 +167,10 @@ void RootLoop::Handle(NodeId from, const PeerMessage& message) {
     raft.shard_changes().OnChange(*change);
   } else if (const auto* cache = std::get_if<CacheReport>(&message)) {
     parts_->caches.OnReport(from, *cache);
+  } else if (const auto* request = std::get_if<ClientRequest>(&message)) {
+    parts_->clients.OnRequest(from, *request, parts_->group.members());
+  } else if (const auto* reply = std::get_if<ClientReply>(&message)) {
+    parts_->clients.OnReply(from, *reply);
   } else if (const auto* shared = std::get_if<SharedCursor>(&message)) {
     service::Service& service = context_.service;
     service.cursors.Adopt(shared->cursor, std::string(shared->key), service.CursorBytesMax());
@@ -239,6 +244,7 @@ void RootLoop::PublishWithoutCluster() {
 
 void RootLoop::OnInput(LoopInput& input) {
   parts_->relay.Send(input.messages, parts_->group.members());
+  parts_->clients.Advance(input.client_rounds);
   for (std::string& bytes : input.for_leader) {
     const NodeId leader = parts_->group.state().leader;
     if (leader == context_.id) {

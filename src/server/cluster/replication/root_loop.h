@@ -15,6 +15,7 @@
 
 #include "peers/transport.h"
 #include "replication/cache_exchange.h"
+#include "replication/client_exchange.h"
 #include "replication/membership/auto_rejoin.h"
 #include "replication/membership/former_addresses.h"
 #include "replication/membership/forming_watch.h"
@@ -76,6 +77,7 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
     SecondClusterWatch second_cluster;
     FormerAddresses former;
     CacheExchange caches;
+    ClientExchange clients;
   };
 
   void OnLinkUp(const PeerIdentity& peer) override;

@@ -70,6 +70,7 @@ struct LoopInput {
 
   // Only the root gets these messages, which are for its leader.
   std::vector<std::string> for_leader;
+  std::vector<std::shared_ptr<ClientRound>> client_rounds;  // Only the root gets these too.
   // Only a shard's replica gets the remaining fields.
   std::vector<LinkEvent> link_events;
   std::vector<ShardStep> steps;

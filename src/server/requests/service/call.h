@@ -66,7 +66,7 @@ class Call {
 
   // Ends a read that cannot be answered yet, without occupying a thread. The handler must return
   // the result at once. It runs again from its start after `nanos`, on a newer state, unless its
-  // deadline passes. REQUIRES: the pipeline has Route::kScan or Route::kMaintenance.
+  // deadline passes. REQUIRES: the pipeline has Route::kScan, kMaintenance or kSession.
   Status Postpone(std::uint64_t nanos);
 
   // Adds `units` to the amount of work that the command has done (see work.h). Returns an error if

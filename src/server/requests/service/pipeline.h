@@ -36,6 +36,10 @@
 #include "service/write/wait.h"
 #include "types/records.h"
 
+namespace beachdb::cluster {
+class ClientRound;
+}  // namespace beachdb::cluster
+
 namespace beachdb::service {
 
 // A read that a write command could not serve from memory. The sequencer undoes the command, a
@@ -264,6 +268,7 @@ class Pipeline {
     std::uint64_t postponed_until = 0;
     bool awaits_time() const { return awaited_time_ms != 0 || postponed_until != 0; }
     std::uint64_t awaited_save = 0;  // SAVE waits for this save, unless it is 0 (see saves.h).
+    std::shared_ptr<cluster::ClientRound> client_round;  // is set while CLIENT awaits other nodes
     // The read that the command has just missed on the sequencer, and the number of its misses.
     std::unique_ptr<ColdRead> cold_read;
     std::uint8_t cold_tries = 0;

@@ -13,39 +13,34 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/result.h"
+#include "commands/clients/other_nodes.h"
 #include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/notify/client_tracking.h"
+#include "service/session/client_actions.h"
 #include "service/session/session.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {
 
+using cluster::ClientAction;
+
 std::uint64_t SecondsSince(std::uint64_t then, std::uint64_t now) {
   return (now - std::min(now, then)) / kSecond;
 }
 
 // The filter of CLIENT LIST and CLIENT KILL. A connection must meet all conditions that are set.
-struct ClientFilter {
-  enum class Type : std::uint8_t { kAny, kNormal, kPubsub, kReplication };
-
+struct ClientFilter : cluster::ClientConditions {
   bool Matches(const ClientInfo& info, std::uint64_t now) const {
-    const Type client_type = info.activity->subscribes() ? Type::kPubsub : Type::kNormal;
-    return info.id != skipped_id && (type == Type::kAny || type == client_type) &&
-           (!address || *address == info.address) &&
-           (!local_address || *local_address == info.local_address) &&
-           (!user || *user == info.user) && SecondsSince(info.since, now) >= age_min;
+    return info.id != skipped_id && MeetsConditions(info, *this, now);
   }
 
   std::set<std::uint64_t> ids = {};  // If the set is empty, every ID matches.
   std::optional<std::uint64_t> skipped_id = {};
-  Type type = Type::kAny;
-  std::optional<std::string_view> address = {}, local_address = {}, user = {};
-  std::uint64_t age_min = 0;  // in seconds
 };
 
 Result<ClientFilter::Type> ClientTypeAt(const Call& call, std::size_t i) {
@@ -89,7 +84,7 @@ Status TakeClientCondition(const Call& call, OptionParser& options, ClientFilter
     const std::optional<std::int64_t> age = protocol::ParseInteger(options.value());
     if (!age) return InvalidArgument("maxage is not an integer or out of range");
     if (*age <= 0) return InvalidArgument("maxage should be greater than 0");
-    filter.age_min = static_cast<std::uint64_t>(*age);
+    filter.age_seconds_min = static_cast<std::uint64_t>(*age);
   } else if (options.TakeValue("skipme")) {
     const bool skips = protocol::Is(options.value(), "yes");
     if (!skips && !protocol::Is(options.value(), "no")) return SyntaxError();
@@ -144,11 +139,25 @@ Status ListClients(Call& call) {
                          " (max-request-size): add a filter");
 }
 
+// Returns whether the filter may mean connections of other nodes, given its matches on this node.
+bool MayMeanOtherNodes(const ClientFilter& filter, std::size_t local_matches) {
+  constexpr std::size_t kLongerThanAnyAddress = 1024;
+  const auto is_impossible = [](const std::optional<std::string>& address) {
+    return address && address->size() >= kLongerThanAnyAddress;
+  };
+  if (is_impossible(filter.address) || is_impossible(filter.local_address)) return false;
+  // Each node numbers its own connections. An address names one client, but on another machine it
+  // may name another one.
+  return filter.ids.empty() && !(filter.address && local_matches > 0);
+}
+
 Status KillClients(Call& call) {
-  const bool by_address_alone = call.args.size() == 3;
-  ClientFilter filter{.address = call.args[2]};
-  if (!by_address_alone) {
-    ASSIGN_OR_RETURN(filter, ParseClientFilter(call, {.skipped_id = call.pipeline.connection}));
+  ClientFilter filter;
+  if (call.args.size() == 3) {
+    filter.address = call.args[2];
+  } else {
+    filter.skipped_id = call.pipeline.connection;
+    ASSIGN_OR_RETURN(filter, ParseClientFilter(call, filter));
   }
   std::vector<std::uint64_t> ids;
   VisitMatchingClients(call, filter, call.service.clock.MonotonicNanos(),
@@ -156,11 +165,16 @@ Status KillClients(Call& call) {
                          ids.push_back(info.id);
                          return true;
                        });
-  if (by_address_alone && ids.empty()) return InvalidArgument("No such client");
+  const std::size_t killed = ids.size();
+  const bool asks_others = MayMeanOtherNodes(filter, killed) && CoversOtherNodes(call);
+  // The caller's own connection must stay open until it has the reply.
+  if (asks_others && std::erase(ids, call.pipeline.connection) != 0) call.session().closing = true;
   call.AfterCommit([&host = call.service.host, ids] {
     for (const std::uint64_t id : ids) host.Disconnect(id);
   });
-  return by_address_alone ? call.ReplyOk() : call.ReplyInteger(std::ssize(ids));
+  if (!asks_others) return ReplyKilled(call, killed);
+  const cluster::ClientConditions& victims = filter;
+  return AskOtherNodes(call, {.what = ClientAction::What::kKill, .victims = victims}, killed);
 }
 
 template <typename Field>
@@ -217,6 +231,11 @@ Status UnblockClient(Call& call) {
   return call.ReplyInteger(1);
 }
 
+Status ChangePause(Call& call, const ClientAction& action) {
+  call.AfterCommit([&service = call.service, action] { RunClientAction(service, action); });
+  return CoversOtherNodes(call) ? AskOtherNodes(call, action, 0) : call.ReplyOk();
+}
+
 Status PauseClients(Call& call) {
   if (call.args.size() > 4) return call.NoSubcommand();
   if (call.args.size() == 4 && !call.Is(3, "write") && !call.Is(3, "all"))
@@ -224,24 +243,13 @@ Status PauseClients(Call& call) {
   const std::optional<std::int64_t> ms = protocol::ParseInteger(call.args[2]);
   if (!ms) return InvalidArgument("timeout is not an integer or out of range");
   if (*ms < 0) return InvalidArgument("timeout is negative");
-  const std::uint64_t nanos =
-      std::min(static_cast<std::uint64_t>(*ms), kForever / 2 / kMillisecond) * kMillisecond;
-  const Pause::Mode mode = call.Is(3, "write") ? Pause::Mode::kWrites : Pause::Mode::kAll;
-  call.AfterCommit([&service = call.service, mode, nanos] {
-    service.pause.Begin(mode, service.clock.MonotonicNanos() + nanos);
-  });
-  return call.ReplyOk();
-}
-
-Status UnpauseClients(Call& call) {
-  call.AfterCommit([&service = call.service] {
-    service.pause.End();
-    service.host.ResumePausedClients();
-  });
-  return call.ReplyOk();
+  using enum ClientAction::What;
+  return ChangePause(call, {.what = call.Is(3, "write") ? kPauseWrites : kPauseAll,
+                            .pause_ms = static_cast<std::uint64_t>(*ms)});
 }
 
 Status RunClientCommand(Call& call) {
+  if (call.pipeline.evaluation.client_round != nullptr) return AwaitOtherNodes(call);
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "id") return call.ReplyInteger(call.pipeline.connection);
   if (subcommand == "list") return ListClients(call);
@@ -256,7 +264,7 @@ Status RunClientCommand(Call& call) {
   if (subcommand == "reply") return SetClientReplies(call);
   if (subcommand == "unblock") return UnblockClient(call);
   if (subcommand == "pause") return PauseClients(call);
-  if (subcommand == "unpause") return UnpauseClients(call);
+  if (subcommand == "unpause") return ChangePause(call, {.what = ClientAction::What::kUnpause});
   if (subcommand == "capa") return call.ReplyOk();
   if (subcommand == "info" || subcommand == "getname") {
     const ClientInfo own = call.service.clients.InfoOf(call.pipeline.connection);

@@ -37,7 +37,8 @@ void Part::Advance() {
     if (IsOutdated()) return End();
     if (HasPassedBarriers()) Run();
   }
-  if (state_ == State::kAwaitsTime && HasReachedAwaitedTime(*pipeline_)) Submit();
+  if (state_ == State::kAwaitsTime && HasReachedAwaitedTime(*pipeline_))
+    pipeline_->route == Route::kSession ? Run() : Submit();
 }
 
 void Part::Start() {
@@ -142,8 +143,7 @@ bool Part::RunHere() {
     return true;
   }
   if (target_ != Target::kNode && pipeline.shard->has_stopped_reads()) return true;
-  if (pipeline.evaluation.work_class == WorkClass::kShort &&
-      pipeline.evaluation.awaited_time_ms == 0)
+  if (pipeline.evaluation.work_class == WorkClass::kShort && !pipeline.evaluation.awaits_time())
     service.metrics.reads_from_device.Add();
   pipeline.timing.slowest_nanos = 0;
   return false;
