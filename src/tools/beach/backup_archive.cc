@@ -3,17 +3,13 @@
 #include <malloc.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdlib>
 #include <thread>
 
 #include <fmt/format.h>
 
 #include "base/json_object.h"
 #include "base/try.h"
-#include "format/file_names.h"
 #include "io/environment.h"
-#include "io/posix_error.h"
 #include "net/network.h"
 #include "objects/open_store.h"
 #include "tools/beach/backup_keys.h"
@@ -83,15 +79,6 @@ Result<SurveyedArchive> OpenArchive(const BackupArguments& arguments,
                         : url +
                               " holds no archive and no backups yet: wait for the first upload "
                               "of a new server, or else check the address and the server's log");
-}
-
-Result<std::string> MakeScratchDirectory(std::string parent) {
-  const char* const variable = ::getenv("TMPDIR");
-  if (parent.empty()) parent = variable != nullptr && *variable != '\0' ? variable : "/tmp";
-  std::string path = JoinPath(parent, "beach-XXXXXX");
-  if (::mkdtemp(path.data()) != nullptr) return path;
-  const int error = errno;
-  return PosixError("creating a temporary directory in " + parent, error);
 }
 
 std::uint64_t SystemTimeMs() { return SystemClock().WallMicros() / 1000; }

@@ -32,10 +32,6 @@ struct SurveyedArchive {
 Result<SurveyedArchive> OpenArchive(const BackupArguments& arguments,
                                     std::optional<std::uint64_t> timeline);
 
-// Creates a directory in `parent`, or else in TMPDIR. It will hold data, so only this user can read
-// it.
-Result<std::string> MakeScratchDirectory(std::string parent);
-
 std::uint64_t SystemTimeMs();
 // Parses the time or position that the user has given for an option, such as "--at".
 Result<archive::Moment> ParseMomentOption(const std::string& option, const std::string& text);

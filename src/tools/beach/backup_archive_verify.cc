@@ -11,11 +11,11 @@
 #include "base/try.h"
 #include "base/utc_time.h"
 #include "format/file_names.h"
-#include "io/environment.h"
 #include "service/search/check_indexes.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
+#include "tools/beach/scratch_directory.h"
 
 namespace beachdb::tools {
 namespace {
@@ -30,10 +30,11 @@ Result<archive::ArchiveCheckReport> RunArchiveCheck(const BackupArguments& argum
                               .age_max_ms = arguments.age_max_ms};
   if (arguments.latest || request.has_moment() || request.base) check.only = request;
   if (arguments.no_restore) return archive::VerifyArchive(*opened.store, opened.logs, check);
-  ASSIGN_OR_RETURN(check.scratch, MakeScratchDirectory(arguments.temp_directory));
+  ScratchDirectory scratch;
+  ASSIGN_OR_RETURN(check.scratch, scratch.Create(arguments.temp_directory));
   Result<archive::ArchiveCheckReport> report =
       archive::VerifyArchive(*opened.store, opened.logs, check);
-  const Status removed = PosixFileSystem().RemoveDirectory(check.scratch);
+  const Status removed = scratch.Remove();
   if (!report.ok() && report.error().code() == Code::kNoSpace) {
     return Error(Code::kNoSpace, report.error().message() +
                                      ": name another place with --temp-dir, or add --no-restore");

@@ -17,6 +17,7 @@
 #include "tools/beach/backup_commands.h"
 #include "tools/beach/backup_query.h"
 #include "tools/beach/interruption.h"
+#include "tools/beach/scratch_directory.h"
 
 namespace beachdb::tools {
 namespace {
@@ -175,7 +176,8 @@ Outcome ShowChanges(const Common& common, const BackupArguments& backup,
   ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(backup, backup.timeline));
   const auto read = [&]() -> Result<history::ChangeSummary> {
     const Interruption interruption;
-    ASSIGN_OR_RETURN(const std::string scratch, MakeScratchDirectory(backup.temp_directory));
+    ScratchDirectory directory;
+    ASSIGN_OR_RETURN(const std::string scratch, directory.Create(backup.temp_directory));
     Progress progress(console, "reading", Progress::kBytes);
     history::Source source = SourceOf(opened, backup, progress);
     source.allows_incomplete = arguments.allows_incomplete;

@@ -20,6 +20,7 @@
 #include "tools/beach/interruption.h"
 #include "tools/beach/recovery_report.h"
 #include "tools/beach/remote.h"
+#include "tools/beach/scratch_directory.h"
 #include "tools/cli/option_value.h"
 #include "undo/archive_guard.h"
 #include "undo/recovery.h"
@@ -172,7 +173,8 @@ Outcome RecoverKeys(const Common& common, BackupArguments backup, UndoArguments 
       .on_definition = std::bind_front(&RecoveryReport::AddDefinition, &report),
       .on_staged = std::bind_front(&RecoveryReport::ShowStaged, &report),
       .check = &Interruption::Check};
-  ASSIGN_OR_RETURN(const std::string scratch, MakeScratchDirectory(backup.temp_directory));
+  ScratchDirectory directory;
+  ASSIGN_OR_RETURN(const std::string scratch, directory.Create(backup.temp_directory));
   Result<history::Coverage> read = undo::Recover(server, source, arguments, observer, scratch);
   if (read.ok() && arguments.hides_conflicts()) read->warnings.emplace_back(kHiddenConflicts);
   return report.Finish(read);
