@@ -495,7 +495,7 @@ Result<int> RunInvocation(std::string_view program, const std::vector<std::strin
   const std::string reason = ran.ToString() + RemedyFor(ran.error(), settings);
   daemon.logger().Log(LogLevel::kError, reason);
   // The terminal or the journal should show the reason too.
-  if (!settings.log_file.empty()) return Error(ran.error().code(), reason);
+  if (!settings.log_file.empty()) return Error(ran.error().code(), TextForLog(settings, reason));
   return ExitCodeFor(ran.error());
 }
 

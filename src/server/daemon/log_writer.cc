@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <chrono>
 #include <cstdint>
@@ -39,7 +41,34 @@ bool AppendToLogFile(const std::string& path, std::string_view line) {
   return ::close(file) == 0 && written;
 }
 
+constexpr std::string_view kQuotationMarks = "'\"`";
+
+// Returns the position of the first opening quotation mark, or npos. It passes over apostrophes,
+// and over the commands that a remedy names.
+std::size_t FindOpeningQuote(std::string_view text) {
+  for (std::size_t at = 0; (at = text.find_first_of(kQuotationMarks, at)) != std::string_view::npos;
+       ++at) {
+    if (text.substr(at).starts_with("`beach ")) {
+      at = std::min(text.find('`', at + 1), text.size());
+    } else if (at == 0 || std::isalnum(static_cast<unsigned char>(text[at - 1])) == 0) {
+      return at;
+    }
+  }
+  return std::string_view::npos;
+}
+
 }  // namespace
+
+std::string TextForLog(const service::Settings& settings, std::string_view message) {
+  if (settings.hide_user_data_from_log == 0) return std::string(message);
+  const std::size_t first = FindOpeningQuote(message);
+  if (first == std::string_view::npos) return std::string(message);
+  const std::size_t last = message.find_last_of(kQuotationMarks);
+  const std::string_view rest = message.substr(last + 1);
+  // A message that was truncated within a quotation has no closing mark.
+  const bool is_closed = last > first && rest.find_first_of(" :;,.)") == 0;
+  return fmt::format("{}(hidden){}", message.substr(0, first), is_closed ? rest : "");
+}
 
 Status CheckLogFile(const std::string& path) {
   if (path.empty() || AppendToLogFile(path, "")) return OkStatus();
@@ -108,7 +137,7 @@ bool LogWriter::Close() {
 void LogWriter::Log(LogLevel level, std::string_view message) {
   if (static_cast<std::uint64_t>(level) < settings_.log_level) return;
   const bool json = settings_.log_format != 0;
-  std::string line = FormatLogLine(level, message, json);
+  std::string line = FormatLogLine(level, TextForLog(settings_, message), json);
   Queue& queue = *queue_;
   MutexLock lock(queue.mu);
   queue.json = json;

@@ -19,6 +19,11 @@ namespace beachdb::server {
 // Creates the file unless `path` is empty. Returns an error if lines cannot be appended to it.
 Status CheckLogFile(const std::string& path);
 
+// Returns the message as the log may show it. With hide-user-data-from-log, it lacks everything
+// from its first quotation mark to its last, because the data between them may contain such marks
+// too. Every message that can reach the log must therefore quote its keys, values and arguments.
+std::string TextForLog(const service::Settings& settings, std::string_view message);
+
 class LogWriter {
  public:
   static constexpr std::size_t kQueueBytesMax = 1u << 20;

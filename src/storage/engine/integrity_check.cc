@@ -46,7 +46,7 @@ bool FollowReferencesOf(const ReadState& state, TableSlot& slot, std::vector<Val
     }
     const auto value = values.Read(entry.user_key(), TrailerSeqno(entry.trailer()), reference);
     if (value.ok() || lost++ > 0) continue;
-    first_problem = fmt::format("{}: the value of {} cannot be read: {}", (*table)->path(),
+    first_problem = fmt::format("{}: the value of '{}' cannot be read: {}", (*table)->path(),
                                 EscapeBytes(entry.user_key()), value.error().message());
   }
   if (lost > 1)
@@ -116,10 +116,11 @@ void CheckTable(TableSlot& slot, const ValueTable* values, VerifyReport& report)
          std::to_string(recorded.tombstones));
   Expect(report, path, "the number of distinct keys", std::to_string(properties.distinct_keys),
          std::to_string(recorded.distinct_keys));
-  Expect(report, path, "the smallest key", EscapeBytes(properties.smallest_key),
-         EscapeBytes(recorded.smallest));
-  Expect(report, path, "the largest key", EscapeBytes(properties.largest_key),
-         EscapeBytes(recorded.largest));
+  const auto in_quotes = [](std::string_view key) { return "'" + EscapeBytes(key) + "'"; };
+  Expect(report, path, "the smallest key", in_quotes(properties.smallest_key),
+         in_quotes(recorded.smallest));
+  Expect(report, path, "the largest key", in_quotes(properties.largest_key),
+         in_quotes(recorded.largest));
   Expect(report, path, "the smallest seqno",
          std::to_string(properties.smallest_seqno + recorded.base_seqno()),
          std::to_string(recorded.smallest_seqno));

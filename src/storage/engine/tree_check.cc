@@ -201,7 +201,7 @@ class TreeCheck {
     if (same_key && TrailerSeqno(last_.trailer) == TrailerSeqno(run.trailer())) {
       Complain(run, last_.number, [&] {
         return fmt::format(
-            "seqno {} of {} is used a second time: expected no other version with it, "
+            "seqno {} of '{}' is used a second time: expected no other version with it, "
             "found one in {}",
             TrailerSeqno(run.trailer()), EscapeBytes(run.user_key()), last_.table->path());
       });
@@ -211,7 +211,7 @@ class TreeCheck {
       // so the current entry is the older one.
       Complain(run, last_.number, [&] {
         return fmt::format(
-            "level {} holds {} @ {}: expected every version below it to be older, found @ {} in "
+            "level {} holds '{}' @ {}: expected every version below it to be older, found @ {} in "
             "level {}, {}",
             run.level(), EscapeBytes(run.user_key()), TrailerSeqno(run.trailer()),
             TrailerSeqno(last_.trailer), last_.level, last_.table->path());
@@ -231,7 +231,7 @@ class TreeCheck {
   void CheckLevel(Run& run, Seen& last) {
     if (last.table != nullptr && last.number != run.number() && run.user_key() <= last.key) {
       Complain(run, last.number, [&] {
-        return fmt::format("level {} has this file after {}: expected keys after {}, found {}",
+        return fmt::format("level {} has this file after {}: expected keys after '{}', found '{}'",
                            run.level(), last.table->path(), EscapeBytes(last.key),
                            EscapeBytes(run.user_key()));
       });
@@ -258,7 +258,7 @@ class TreeCheck {
     if (found.table == nullptr || (below && found.seqno < seqno)) return;
     Complain(run, found.number, [&] {
       return fmt::format(
-          "level {} holds {} @ {}: expected every range tombstone {} it to be {}, found @ {} in "
+          "level {} holds '{}' @ {}: expected every range tombstone {} it to be {}, found @ {} in "
           "level {}, {}",
           run.level(), EscapeBytes(run.user_key()), seqno, below ? "below" : "above",
           below ? "older" : "newer", found.seqno, ranges.level(), found.table->path());

@@ -33,7 +33,7 @@ Error LostValue(const TableSlot* table, std::string_view key, Seqno seqno,
       table != nullptr ? TableName(table->file().number) + " does not hold it"
                        : fmt::format("no value table serves its origin {}", reference.origin);
   return {Code::kCorruption,
-          fmt::format("{} @ {} refers to a value of {} bytes, but {}: restore a backup, or copy "
+          fmt::format("'{}' @ {} refers to a value of {} bytes, but {}: restore a backup, or copy "
                       "what can be read into a new database (beach salvage)",
                       EscapeBytes(key), seqno, reference.size, where)};
 }

@@ -98,7 +98,7 @@ Result<IndexEntry> IndexBlockReader::Next() {
                                                        entry.separator, entry.trailer) < 0;
   if (!ordered) {
     return Bad(position,
-               fmt::format("has a separator out of order: {}", EscapeBytes(entry.separator)));
+               fmt::format("has a separator out of order: '{}'", EscapeBytes(entry.separator)));
   }
   previous_ = entry;
   return entry;

@@ -121,10 +121,10 @@ Error TableBuilder::WhyNot(const EntryView& entry) const {
     reason = fmt::format("table entry with a key of {} and a value of {} bytes: beyond the limits",
                          entry.user_key.size(), entry.value.size());
   } else if (!HasTableKind(entry)) {
-    reason = fmt::format("table entry {} of kind {}: tables hold puts and deletes",
+    reason = fmt::format("table entry '{}' of kind {}: tables hold puts and deletes",
                          EscapeBytes(entry.user_key), static_cast<int>(TrailerKind(entry.trailer)));
   } else {
-    reason = fmt::format("table entries must come in order: {} @ {} after {} @ {}",
+    reason = fmt::format("table entries must come in order: '{}' @ {} after '{}' @ {}",
                          EscapeBytes(entry.user_key), TrailerSeqno(entry.trailer),
                          EscapeBytes(LastKey()), TrailerSeqno(LastTrailer()));
   }

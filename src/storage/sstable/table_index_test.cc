@@ -140,7 +140,7 @@ TEST(TableIndexTest, SeparatorsOutOfOrderAreRefused) {
   }
   const auto index = Decode(builder.Finish(), 3);
   ASSERT_FALSE(index.ok());
-  EXPECT_THAT(index.error().message(), HasSubstr("out of order: c"));
+  EXPECT_THAT(index.error().message(), HasSubstr("out of order: 'c'"));
 }
 
 }  // namespace

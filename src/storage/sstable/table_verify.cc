@@ -127,25 +127,25 @@ class TableVerifier {
     std::string key;
     block.CopyKey(j, &key);
     if (result_.entries > 0 && CompareInternal(key_, trailer_, key, entry.trailer) >= 0) {
-      return Error(Code::kCorruption, fmt::format("out of order: {} @ {} after {} @ {}",
+      return Error(Code::kCorruption, fmt::format("out of order: '{}' @ {} after '{}' @ {}",
                                                   EscapeBytes(key), TrailerSeqno(entry.trailer),
                                                   EscapeBytes(key_), TrailerSeqno(trailer_)));
     }
     ASSIGN_OR_RETURN(const BlockPlace found, index_.Find(key, entry.trailer, kUncachedPartRead));
     if (found.number != i) {
-      return Error(Code::kCorruption, fmt::format("the index looks for {} in block {}",
+      return Error(Code::kCorruption, fmt::format("the index looks for '{}' in block {}",
                                                   EscapeBytes(key), found.number));
     }
     const Filter& filter = table_.form() == IndexForm::kResident ? table_.filter_ : whole_filter_;
     if (!filter.MayContain(Hash64(key))) {
       return Error(Code::kCorruption,
-                   fmt::format("the filter wrongly excludes {}", EscapeBytes(key)));
+                   fmt::format("the filter wrongly excludes '{}'", EscapeBytes(key)));
     }
     const Kind kind = TrailerKind(entry.trailer);
     if (const bool wanted = table_.properties_.job.is_value_table;
         wanted != (kind == kSeparatedValue)) {
       return Error(Code::kCorruption,
-                   fmt::format("{} has the kind {} in a {}", EscapeBytes(key), KindName(kind),
+                   fmt::format("'{}' has the kind {} in a {}", EscapeBytes(key), KindName(kind),
                                wanted ? "value table" : "table of a level"));
     }
     if (IsReference(kind)) result_.references += ValueCount::Of(ReferenceIn(kind, entry.value));
@@ -266,7 +266,7 @@ class TableVerifier {
       ReportHere(fmt::format("properties block: {} {}, found {}", sum.said, sum.name, sum.found));
     }
     if (sums_.smallest_key != p.smallest_key || !MayBeLargest(p.largest_key)) {
-      ReportHere(fmt::format("properties block: keys from {} to {}, found {} to {}",
+      ReportHere(fmt::format("properties block: keys from '{}' to '{}', found '{}' to '{}'",
                              EscapeBytes(p.smallest_key), EscapeBytes(p.largest_key),
                              EscapeBytes(sums_.smallest_key), EscapeBytes(sums_.largest_key)));
     }

@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <optional>
 #include <thread>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -186,6 +187,23 @@ TEST_F(ProcessTest, MemoryReturnsToTheSystemAfterLargeValues) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
   while (Figure("used_memory_rss") > Figure("used_memory") + (24u << 20))
     ASSERT_LT(std::chrono::steady_clock::now(), deadline) << Figure("used_memory_rss");
+}
+
+TEST(LogWriterTest, HiddenDataStaysHiddenWhateverItContains) {
+  service::Settings settings;
+  EXPECT_EQ(server::TextForLog(settings, "the key 'a' is bad"), "the key 'a' is bad");
+  settings.hide_user_data_from_log = 1;
+  const std::pair<const char*, const char*> rows[] = {
+      {"the key 'a' is bad", "the key (hidden) is bad"},
+      {"the key 'a' b 'c': why", "the key (hidden): why"},
+      {"'a\"' comes after \"b'\", so", "(hidden), so"},
+      {"Redis's file has the field `a`", "Redis's file has the field (hidden)"},
+      {"run `beach verify` for 'a' now", "run `beach verify` for (hidden) now"},
+      {"from 'a' to 'trunca...", "from (hidden)"},
+      {"from ' trunca...", "from (hidden)"},
+      {"Redis's files: run `beach verify`", "Redis's files: run `beach verify`"},
+  };
+  for (const auto& [message, shown] : rows) EXPECT_EQ(server::TextForLog(settings, message), shown);
 }
 
 TEST(LogWriterTest, AFullPipeBlocksNoCallerAndEveryLineIsWrittenOrCounted) {

@@ -127,7 +127,7 @@ TEST_F(RedisConfTest, APathAsTheNameOfARedisFileIsRefused) {
 }
 
 TEST_F(RedisConfTest, IgnoringMoreThanTuningCausesAWarning) {
-  for (const char* flag : {"--hide-user-data-from-log yes", "--locale-collate de_DE.UTF-8"})
+  for (const char* flag : {"--syslog-enabled yes", "--locale-collate de_DE.UTF-8"})
     EXPECT_THAT(Load({flag})->warnings, testing::Contains(HasSubstr("is ignored"))) << flag;
 }
 

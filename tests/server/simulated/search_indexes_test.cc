@@ -143,7 +143,7 @@ SIM_TEST(SearchIndexesTest, ABackfillNamesTheDocumentThatExceedsALimit) {
   for (int i = 0; i < 5000; ++i) tags += fmt::format("{},", i);
   ASSERT_EQ(Connect().AskWords({"HSET", "d:large", "tag", tags}), "1");
   settings.max_request_size = 64u << 10;
-  EXPECT_THAT(Ask(kCreate), HasSubstr("the index i has stopped at the key 'd:large'"));
+  EXPECT_THAT(Ask(kCreate), HasSubstr("the index 'i' has stopped at the key 'd:large'"));
 }
 
 SIM_TEST(SearchIndexesTest, DroppingWithDocumentsWaitsOnlyForABackfillThatAdvances) {

@@ -109,9 +109,9 @@ TEST_F(DeepVerifyTest, WhatTheManifestSaysOfATableIsHeldAgainstItsEntries) {
        [](FileMetadata& f) { f.tombstones = 1; }},
       {"the number of distinct keys is 2, the manifest says 3",
        [](FileMetadata& f) { f.distinct_keys = 3; }},
-      {"the smallest key is limpet, the manifest says lim",
+      {"the smallest key is 'limpet', the manifest says 'lim'",
        [](FileMetadata& f) { f.smallest = "lim"; }},
-      {"the largest key is whelk, the manifest says whelks",
+      {"the largest key is 'whelk', the manifest says 'whelks'",
        [](FileMetadata& f) { f.largest = "whelks"; }},
       {"the smallest seqno is 1, the manifest says 0",
        [](FileMetadata& f) { f.smallest_seqno = 0; }},
@@ -138,7 +138,7 @@ TEST_F(DeepVerifyTest, PropertiesAreCountedAgain) {
       {"15 raw value bytes, found 14", [](TableProperties& p) { p.raw_value_bytes = 15; }},
       {"2 smallest seqno, found 1", [](TableProperties& p) { p.smallest_seqno = 2; }},
       {"7 largest seqno, found 5", [](TableProperties& p) { p.largest_seqno = 7; }},
-      {"keys from limpeT to whelk, found limpet to whelk",
+      {"keys from 'limpeT' to 'whelk', found 'limpet' to 'whelk'",
        [](TableProperties& p) { p.smallest_key = "limpeT"; }},
   };
   for (const auto& [complaint, lie] : kLies) {
@@ -162,7 +162,7 @@ TEST_F(DeepVerifyTest, AFilterThatDeniesAKeyIsFound) {
   };
   EXPECT_THAT(Problems([&](HandmadeDatabase& db) { db.ChangeBlock(5, BlockType::kFilter, empty); }),
               ElementsAre(AllOf(HasSubstr(Table(5)), HasSubstr("data block 0 at offset 64"),
-                                HasSubstr("the filter wrongly excludes conch"))));
+                                HasSubstr("the filter wrongly excludes 'conch'"))));
 }
 
 TEST_F(DeepVerifyTest, AnIndexThatLooksElsewhereIsFound) {
@@ -187,7 +187,7 @@ TEST_F(DeepVerifyTest, AnIndexThatLooksElsewhereIsFound) {
     db.ChangeBlock(4, BlockType::kIndex, aside);
   });
   EXPECT_THAT(problems, ElementsAre(AllOf(HasSubstr(Table(4)), HasSubstr("data block 1 at offset "),
-                                          HasSubstr("the index looks for c in block 0"))));
+                                          HasSubstr("the index looks for 'c' in block 0"))));
 }
 
 TEST_F(DeepVerifyTest, AnOlderVersionAboveANewerOneIsFound) {
@@ -195,7 +195,7 @@ TEST_F(DeepVerifyTest, AnOlderVersionAboveANewerOneIsFound) {
     db.AddTable(2, 4, {{"a", 7, "fine"}, {"conch", 6, "too new"}});
   });
   EXPECT_THAT(problems, ElementsAre(Table(5) +
-                                    ": data block 0 at offset 64: level 1 holds conch @ 3: "
+                                    ": data block 0 at offset 64: level 1 holds 'conch' @ 3: "
                                     "expected every version below it to be older, found @ 6 in "
                                     "level 2, " +
                                     Table(4)));
@@ -217,7 +217,7 @@ TEST_F(DeepVerifyTest, ARangeTombstoneBelowAnOlderVersionIsFound) {
   EXPECT_THAT(
       problems,
       ElementsAre(Table(5) +
-                  ": data block 0 at offset 64: level 1 holds conch @ 3: expected every range "
+                  ": data block 0 at offset 64: level 1 holds 'conch' @ 3: expected every range "
                   "tombstone below it to be older, found @ 6 in level 2, " +
                   Table(4) + "; the same applies to 1 more entries of these two tables"));
 }
@@ -229,7 +229,7 @@ TEST_F(DeepVerifyTest, ARangeTombstoneAboveANewerVersionIsFound) {
     db.AddTable(2, 4, {{"xb", 9, "fine"}, {"y", 5, "too new"}, {"y", 3, "fine"}});
   });
   EXPECT_THAT(problems, ElementsAre(Table(4) +
-                                    ": data block 0 at offset 64: level 2 holds y @ 5: expected "
+                                    ": data block 0 at offset 64: level 2 holds 'y' @ 5: expected "
                                     "every range tombstone above it to be newer, found @ 4 in "
                                     "level 1, " +
                                     Table(8)));
@@ -247,7 +247,7 @@ TEST_F(DeepVerifyTest, ASeqnoThatIsUsedTwiceIsFound) {
   const auto problems = Problems([](HandmadeDatabase& db) {
     db.AddTable(2, 4, {{"conch", 3, "", Kind::kDelete}});
   });
-  EXPECT_THAT(problems, ElementsAre(AllOf(HasSubstr("seqno 3 of conch is used a second time"),
+  EXPECT_THAT(problems, ElementsAre(AllOf(HasSubstr("seqno 3 of 'conch' is used a second time"),
                                           HasSubstr(Table(4)), HasSubstr(Table(5)))));
 }
 
@@ -260,9 +260,9 @@ TEST_F(DeepVerifyTest, AKeyInTwoFilesOfALevelIsFound) {
   });
   EXPECT_THAT(problems,
               ElementsAre(AllOf(HasSubstr(Table(4)),
-                                HasSubstr("the smallest key is limpet, the manifest says x")),
+                                HasSubstr("the smallest key is 'limpet', the manifest says 'x'")),
                           Table(4) + ": data block 0 at offset 64: level 1 has this file after " +
-                              Table(6) + ": expected keys after whelk, found limpet"));
+                              Table(6) + ": expected keys after 'whelk', found 'limpet'"));
 }
 
 TEST_F(DeepVerifyTest, ATableThatCannotBeReadDoesNotStopTheRest) {
@@ -273,7 +273,7 @@ TEST_F(DeepVerifyTest, ATableThatCannotBeReadDoesNotStopTheRest) {
     folder_.Write("db/000007.sst", bytes);
   });
   EXPECT_THAT(problems, ElementsAre(HasSubstr(Table(7) + ": data block 0 at offset 64"),
-                                    HasSubstr("level 1 holds conch @ 3")));
+                                    HasSubstr("level 1 holds 'conch' @ 3")));
 }
 
 TEST_F(DeepVerifyTest, WithoutDeepTheFilesAreCheckedAlone) {

@@ -28,7 +28,8 @@ service::Settings SettingsForLoad(const service::Settings& node, const std::stri
   for (const auto option :
        {&Settings::memory, &Settings::direct_reads, &Settings::compaction_threads,
         &Settings::max_value_size, &Settings::inline_elements, &Settings::inline_size,
-        &Settings::stream_idmp_duration, &Settings::stream_idmp_maxsize})
+        &Settings::stream_idmp_duration, &Settings::stream_idmp_maxsize,
+        &Settings::hide_user_data_from_log})
     settings.*option = node.*option;
   // No client needs the cache yet, and larger memtables leave less to compact.
   settings.write_buffer = node.memory / 4;

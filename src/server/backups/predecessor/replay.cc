@@ -241,7 +241,8 @@ class Replay {
       const Result<std::optional<std::size_t>> database = Translate(command);
       if (!database.ok()) {
         return InvalidArgument(fmt::format(
-            "at offset {}: {} {}: {}; start Redis, remove any data that BeachDB cannot store, and "
+            "at offset {}: {} '{}': {}; start Redis, remove any data that BeachDB cannot store, "
+            "and "
             "run BGREWRITEAOF, which replaces the commands with their results",
             reader.offset(), EscapeBytes(command[0]),
             command.size() > 1 ? EscapeBytes(command[1]) : "", database.error().message()));

@@ -113,7 +113,7 @@ Result<bool> Returner::ReturnSome(const Db& db) {
     found.from = at.key();
     if (found.to.empty()) found.to = found.from + '\0';
     if (!receipt.ok()) {
-      decoded = Status(receipt.error()).WithContext(EscapeBytes(at.key()) + ": ");
+      decoded = Status(receipt.error()).WithContext("'" + EscapeBytes(at.key()) + "': ");
       continue;
     }
     elements += receipt->elements.size();

@@ -159,7 +159,10 @@ class ConfigChange {
     const BoundedCache::OptionChange change(*call_.shard().cache);
     for (const Setting* setting : changed_) {
       ChangeOption(call_, *setting, next_);
-      const std::string value = EscapeBytes(setting->Get(next_));
+      std::string value = EscapeBytes(setting->Get(next_));
+      // This option names keys, which the log can hide only if they are quoted.
+      if (setting->text == &Settings::job_queues && !value.empty())
+        value = fmt::format("'{}'", value);
       Log(LogLevel::kInfo,
           fmt::format("{} was changed to {} with CONFIG SET by user {}", setting->name,
                       value.empty() ? "an empty value" : value, call_.user().name));

@@ -98,9 +98,10 @@ Status RunFollowedCommand(Call& call, types::Row row) {
   std::string_view why = done.error().message();
   if (why.starts_with("ERR ")) why.remove_prefix(4);
   // The protocol puts "ERR" only before the message of an invalid argument.
-  return Error(done.error().code(),
-               fmt::format("{}{} {}: {}", done.error().code() == Code::kNotSupported ? "ERR " : "",
-                           EscapeBytes(args[0]), args.size() > 1 ? EscapeBytes(args[1]) : "", why));
+  return Error(
+      done.error().code(),
+      fmt::format("{}{} '{}': {}", done.error().code() == Code::kNotSupported ? "ERR " : "",
+                  EscapeBytes(args[0]), args.size() > 1 ? EscapeBytes(args[1]) : "", why));
 }
 
 Status ApplyFollowedCommands(Call& call, const std::optional<FollowRecord>& stored) {

@@ -308,6 +308,9 @@ constexpr Setting kSettings[] = {
            "Lowest severity of the messages that the server logs."),
     Choice("log-format", "text|json", &Settings::log_format, kAnyTime,
            "Format of the log."),
+    Choice("hide-user-data-from-log", "no|yes", &Settings::hide_user_data_from_log, kAnyTime,
+           "Keeps keys, values, arguments and the messages of scripts out of the log, by hiding "
+           "the quoted part of each line."),
     Text("log-file", "FILE", &Settings::log_file, kAtStart,
          "File to which the server appends its log instead of writing it to standard error. The "
          "file can be rotated without a signal."),

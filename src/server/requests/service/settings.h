@@ -127,6 +127,7 @@ struct Settings {
   RelaxedAtomic slow_request = 10 * kMillisecond;
   RelaxedAtomic log_level = 1;  // the numeric value of a LogLevel
   RelaxedAtomic log_format;     // 0 for text, 1 for JSON
+  RelaxedAtomic hide_user_data_from_log;
   std::string log_file;
   std::string pid_file;
   RelaxedAtomic daemonize;

@@ -153,10 +153,10 @@ Status Indexer::ContinueBackfill(const HasTime& has_time) {
     backfill->next_key.assign(record.key) += '\0';
     if (record.is_metadata && types::TypeOfMetadata(record.value) == type) {
       if (const Status indexed = Reindex(record.key); !indexed.ok()) {
-        return Error(
-            indexed.error().code(),
-            fmt::format("{} (the index {} has stopped at the key '{}')", indexed.error().message(),
-                        EscapeBytes(index_.name), EscapeBytes(record.key)));
+        return Error(indexed.error().code(),
+                     fmt::format("{} (the index '{}' has stopped at the key '{}')",
+                                 indexed.error().message(), EscapeBytes(index_.name),
+                                 EscapeBytes(record.key)));
       }
     }
     is_paused = !has_time();

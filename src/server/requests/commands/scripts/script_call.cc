@@ -147,6 +147,7 @@ void ScriptCall::Log(scripts::Severity severity, std::string_view line) {
   LogLevel level = LogLevel::kDebug;
   if (severity == scripts::Severity::kNotice) level = LogLevel::kInfo;
   if (severity == scripts::Severity::kWarning) level = LogLevel::kWarning;
+  if (call_.service.settings.hide_user_data_from_log != 0) line = "(hidden)";
   std::string text = fmt::format("script of user {}: {}", call_.user().name, line);
   // A control character could forge another line of the log.
   std::replace_if(

@@ -50,8 +50,7 @@ void NodeJobs::NoteUnmatched(std::string_view client_key) {
   }
   logger_.Info(
       fmt::format("a blocking pop uses the key '{0}', which gets no receipts: if its elements are "
-                  "jobs that may "
-                  "run twice, add key:{0} to job-queues",
+                  "jobs that may run twice, add 'key:{0}' to job-queues",
                   EscapeBytes(client_key)));
 }
 
