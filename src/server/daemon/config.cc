@@ -7,6 +7,7 @@
 #include "archive/encryption/key_file.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/clients/acl_commands.h"
 #include "daemon/cluster_config.h"
 #include "daemon/startup/data_directory.h"
 #include "daemon/startup/sources.h"
@@ -77,6 +78,7 @@ Result<Settings> LoadSettings(const Invocation& invocation, const ContainerLimit
   Settings settings = DefaultSettings(limits);
   RETURN_IF_ERROR(ApplySources(invocation, settings));
   RETURN_IF_ERROR(service::FinishAccessDirectives(settings));
+  service::DisableSimilarCommands(settings.access.disabled_commands);
   if (HostsOf(settings).empty()) return InvalidArgument("the option bind must not be empty");
   if (settings.port == service::kPortOff && settings.unix_socket.empty())
     return InvalidArgument("port is off, so no client could connect: set a port or a unix-socket");

@@ -9,7 +9,9 @@
 #include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "protocol/batch_steps.h"
+#include "service/auth/login.h"
 #include "service/call.h"
+#include "service/errors.h"
 #include "service/eviction/key_uses.h"
 
 namespace beachdb::service {
@@ -66,6 +68,11 @@ Status TakeStep(Call& call, const protocol::BatchStep& step) {
   const int database = call.command.database;
   if (step.what == kDeleteRange) {
     RETURN_IF_ERROR(call.user().CheckRule("beach.delrange"));
+    if (FindEnabledCommand(call.service, "beach.delrange") == nullptr) {
+      return InvalidArgument(
+          "range deletes are disabled, because rename-command disables BEACH.DELRANGE, DEL, "
+          "FLUSHDB or FLUSHALL");
+    }
     return call.DeleteRange(database, {std::string(step.key), std::string(step.value)});
   }
   RETURN_IF_ERROR(call.AsLimit(CheckKey(database, step.key)));

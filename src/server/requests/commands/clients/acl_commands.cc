@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include <fmt/format.h>
@@ -76,18 +77,18 @@ Result<CommandNames> CommandsOfRule(std::string_view target) {
   return InvalidArgument("there is no such command: COMMAND LIST lists them");
 }
 
-// Returns the commands of Redis whose work one of beachd's own commands can do. A command that is
-// not listed here counts as one that administers the server.
-CommandNames RedisEquivalents(std::string_view name) {
+// Returns the commands of Redis whose work one of beachd's own commands can do. Returns nullopt for
+// a command that is not listed here, which counts as one that administers the server.
+std::optional<CommandNames> RedisEquivalents(std::string_view name) {
   name.remove_prefix(kOwnCommandPrefix.size());
-  if (IsAmongWords(name, "durability deadline order close archived")) return {};
-  if (IsAmongWords(name, "range count open next page")) return {"scan", "get", "type", "pttl"};
-  if (IsAmongWords(name, "import stage replace")) return {"restore"};
-  if (name == "write") return {"get", "set", "del"};
-  if (name == "delrange") return {"del", "flushdb", "flushall"};
-  if (name == "stats") return {"info"};
-  if (!IsAmongWords(name, "stored history explain digest"))
-    return {"config|set", "sync", "del", "shutdown"};
+  if (IsAmongWords(name, "durability deadline order close archived")) return CommandNames();
+  if (IsAmongWords(name, "range count open next page"))
+    return CommandNames{"scan", "get", "type", "pttl"};
+  if (IsAmongWords(name, "import stage replace")) return CommandNames{"restore"};
+  if (name == "write") return CommandNames{"get", "set", "del"};
+  if (name == "delrange") return CommandNames{"del", "flushdb", "flushall"};
+  if (name == "stats") return CommandNames{"info"};
+  if (!IsAmongWords(name, "stored history explain digest")) return std::nullopt;
   CommandNames reads = RuleCategories().at("read");
   std::erase_if(reads, [](const std::string& read) {
     return read.starts_with(kOwnCommandPrefix) ||
@@ -107,6 +108,17 @@ std::uint8_t UsesOfKeyFlags(std::string_view flags) {
 
 bool IsKnownCommand(std::string_view lower_name) {
   return !lower_name.starts_with('@') && CommandsOfRule(lower_name).ok();
+}
+
+void DisableSimilarCommands(std::set<std::string, std::less<>>& disabled) {
+  const auto is_disabled = [&](const std::string& name) {
+    return disabled.contains(name.substr(0, name.find('|')));
+  };
+  for (const CommandSpec& spec : BuiltinCommands().all()) {
+    if (spec.name.starts_with(kOwnCommandPrefix) &&
+        std::ranges::any_of(RedisEquivalents(spec.name).value_or(CommandNames()), is_disabled))
+      disabled.emplace(spec.name);
+  }
 }
 
 Status AllowedCommands::Apply(std::string_view rule) {
@@ -133,7 +145,8 @@ bool AllowedCommands::Allows(const CommandSpec& spec, const std::string& name,
   if (!allowed_.contains(name)) return false;
   if (!name.starts_with(kOwnCommandPrefix) || named_.contains(name)) return true;
   if (spec.has(kAdmin) && !rules.AllowsKey(kAclReadWrite, "")) return false;
-  return std::ranges::all_of(RedisEquivalents(spec.name),
+  const CommandNames of_admins = {"config|set", "sync", "del", "shutdown"};
+  return std::ranges::all_of(RedisEquivalents(spec.name).value_or(of_admins),
                              [this](const std::string& other) { return allowed_.contains(other); });
 }
 

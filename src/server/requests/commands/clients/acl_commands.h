@@ -15,6 +15,10 @@ namespace beachdb::service {
 // may name what beachd lacks, but a misspelled rule must not leave a command allowed.
 bool IsKnownCommand(std::string_view lower_name);
 
+// Adds each of beachd's own commands that can do the work of a command in `disabled`. The commands
+// that administer the server stay, because disabling CONFIG must not take away backups or failover.
+void DisableSimilarCommands(std::set<std::string, std::less<>>& disabled);
+
 class AllowedCommands {
  public:
   // REQUIRES: `rule` is in lower case, and starts with + or -.

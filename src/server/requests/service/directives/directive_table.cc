@@ -81,7 +81,8 @@ constexpr DirectiveSpec kRows[] = {
     Honoured("acl-pubsub-default", kWord, nullptr,
         "Selects the channels of a user whose rules name none."),
     Honoured("rename-command", kWords, nullptr,
-        "Disables a command if the new name is empty. Any other name is refused."),
+        "Disables a command, and similar `BEACH.*` commands, if the new name is empty. Any other "
+        "name is refused."),
     Honoured("enable-debug-command", kWord, nullptr,
         "The server never allows more than this value does."),
     Honoured("enable-module-command", kWord, nullptr,
