@@ -15,6 +15,8 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -165,6 +167,7 @@ class RaftLoop {
   void DoPeriodicWork();
   NodeReport Report() const;
   void UpdateHealth();
+  void UpdatePasswordFingerprint();
   void CheckChecksums();
   void PublishStatus();
   void AnnounceMilestones();
@@ -174,6 +177,11 @@ class RaftLoop {
   NodeStatus& status_;
   StoredIdentity& identity_;
   PeerTable& peers_;
+
+  // Is nullopt for a shard's replica, and if any local account could join and read the reports.
+  const std::optional<std::string> fingerprint_key_;
+  std::string password_fingerprint_;
+  std::uint64_t fingerprinted_generation_ = 0;  // see Users::generation
 
   NodeHealth health_;
   std::uint64_t now_ = 0;  // when the current iteration began to handle input
