@@ -20,7 +20,9 @@ Status OpenDownload(Call& call) {
                    call.service.downloads->Open(call.pipeline.connection, *call.db()));
   // The time is read after the checkpoint was made, so no write in the checkpoint is later.
   const std::uint64_t time_ms = call.service.clock.WallMicros() / 1000;
-  call.reply.Map(2).Bytes("time-ms").Integer(static_cast<std::int64_t>(time_ms));
+  const bool has_key = !call.service.settings.archive_key_file.empty();
+  call.reply.Map(has_key ? 3 : 2).Bytes("time-ms").Integer(static_cast<std::int64_t>(time_ms));
+  if (has_key) call.reply.Bytes("encrypted-archive").Integer(1);
   call.reply.Bytes("files").Array(2 * files.size());
   for (const Downloads::FileSize& file : files)
     call.reply.Bytes(file.name).Integer(static_cast<std::int64_t>(file.bytes));
