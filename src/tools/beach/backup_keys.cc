@@ -1,5 +1,6 @@
 #include "tools/beach/backup_keys.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <fstream>
@@ -13,7 +14,7 @@
 #include <nlohmann/json.hpp>
 
 #include "archive/encryption/encrypted_store.h"
-#include "archive/encryption/key_set.h"
+#include "archive/encryption/key_rotation.h"
 #include "archive/long_job_store.h"
 #include "base/try.h"
 #include "objects/open_store.h"
@@ -87,9 +88,10 @@ void AddBackupRotateKey(CLI::App& parent, CommandLine& line) {
       "  beach backup rotate-key s3://backups/shells --key-file new.key --yes\n\n"
       "Afterwards, exactly the keys of the file open the archive. One of them must already do so.\n"
       "Add the new key first, give it to all servers, and then remove the old one. The command\n"
-      "uploads no data, and the servers keep running.");
-  const CLI::Option* const yes =
-      command.add_flag("--yes")->description("remove the keys that the file lacks");
+      "uploads no data, and the servers keep running. After --yes, a removed key decrypts no\n"
+      "later upload, and programs of release 0.5.0 can neither archive nor restore.");
+  const CLI::Option* const yes = command.add_flag("--yes")->description(
+      "remove the keys that the file lacks, and choose a new data key");
   command.callback([&line, yes] {
     const auto removal =
         *yes && yes->as<bool>() ? archive::KeyRemoval::kAllowed : archive::KeyRemoval::kRefused;
@@ -117,9 +119,14 @@ Status CheckKeysOfServerBackup(Remote& server, const BackupArguments& arguments,
   const bool has_key = !arguments.key_file.empty();
   if (has_key == is_uploaded) return OkStatus();
   const Answer option = server.Call({"CONFIG", "GET", "archive-key-file"});
-  const bool server_has_key = option.items.size() == 2 && option.items[1].bytes != "";
-  // A user who may not read the option still gets the backup.
+  bool server_has_key = option.items.size() == 2 && option.items[1].bytes != "";
   if (is_uploaded) {
+    if (!option.status.ok()) {
+      // A user without CONFIG learns it from a download. That of the backup replaces this one.
+      ASSIGN_OR_RETURN(const Answer download, server.Ask({"BEACH.DOWNLOAD"}));
+      server_has_key = std::ranges::any_of(
+          download.items, [](const Answer& item) { return item.bytes == "encrypted-archive"; });
+    }
     if (!server_has_key) return OkStatus();
     return Consent(arguments.force)
         .Ask("the server's archive is encrypted, but this backup is not", "add --key-file");

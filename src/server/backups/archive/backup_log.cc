@@ -8,6 +8,7 @@
 
 #include "archive/admission.h"
 #include "archive/catalog.h"
+#include "archive/encryption/stored_key_sets.h"
 #include "archive/shard_logs.h"
 #include "base/check.h"
 #include "base/try.h"
@@ -29,10 +30,10 @@ Result<std::string> FindForeignName(FileSystem& fs, const std::string& directory
   ASSIGN_OR_RETURN(const bool exists, fs.Exists(directory));
   if (!exists) return std::string();
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
-  // An interrupted first backup may have left the first three names.
+  // An interrupted first backup, or the removal of the last log, may have left these folders.
   const auto foreign = std::ranges::find_if(names, [](const std::string& name) {
     return name != objects::kTemporaryFolder && name + "/" != kLogsFolder &&
-           name + "/" != kKeysFolder && name != "lost+found";
+           !IsInKeySetFolder(name + "/") && name != "lost+found";
   });
   return foreign == names.end() ? std::string() : *foreign;
 }

@@ -38,7 +38,9 @@ std::string TimelineAndShardText(LogId log);
 std::string LogText(LogId log);
 std::optional<LogId> ParseLogText(std::string_view text);
 
-inline constexpr std::string_view kKeysFolder = "keys/";  // see encryption/key_set.h
+// These two folders hold the copies of a key set (see encryption/stored_key_sets.h).
+inline constexpr std::string_view kKeysFolder = "keys/";
+inline constexpr std::string_view kSpareFolder = "spare/";
 inline constexpr std::string_view kLogsFolder = "logs/";
 std::string DescriptionName(LogId log);
 std::optional<LogId> ParseDescriptionName(std::string_view name);

@@ -12,8 +12,6 @@
 namespace beachdb::archive {
 namespace {
 
-constexpr std::uint64_t kTextObjectVersion = 1;
-
 // Verifies the checksum in the last line, and returns the text before that line.
 Result<std::string_view> WithoutEndLine(std::string_view text) {
   constexpr std::string_view kEnd = "end ";
@@ -61,9 +59,9 @@ std::string_view TakeField(std::string_view& text, char separator) {
   return field;
 }
 
-std::string BeginTextObject(std::string_view label, LogId log) {
-  return fmt::format("{} {}\ntimeline {}\nlog {}\n", label, kTextObjectVersion,
-                     TimelineText(log.timeline), log.log);
+std::string BeginTextObject(std::string_view label, LogId log, std::uint64_t version) {
+  return fmt::format("{} {}\ntimeline {}\nlog {}\n", label, version, TimelineText(log.timeline),
+                     log.log);
 }
 
 std::string EndTextObject(std::string text) {
@@ -71,17 +69,19 @@ std::string EndTextObject(std::string text) {
   return text;
 }
 
-Result<TextObjectReader> TextObjectReader::Open(std::string_view text, std::string_view label) {
+Result<TextObjectReader> TextObjectReader::Open(std::string_view text, std::string_view label,
+                                                std::uint64_t version_max) {
   ASSIGN_OR_RETURN(const std::string_view lines, WithoutEndLine(text));
   TextObjectReader reader(lines);
   ASSIGN_OR_RETURN(const std::uint64_t version, reader.TakeNumber(label));
   if (version == 0) return reader.Malformed("a version above 0");
-  if (version > kTextObjectVersion) {
+  if (version > version_max) {
     return Error(
         Code::kNotSupported,
         fmt::format("it has version {}, but this build reads version {}: use a newer build",
-                    version, kTextObjectVersion));
+                    version, version_max));
   }
+  reader.version_ = version;
   ASSIGN_OR_RETURN(const std::string_view digits, reader.Take("timeline"));
   const std::optional<std::uint64_t> timeline = ParseTimeline(digits);
   if (!timeline) return reader.Malformed("a timeline of 16 hex digits");

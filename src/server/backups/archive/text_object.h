@@ -18,6 +18,9 @@
 
 namespace beachdb::archive {
 
+// The version of each kind of text object that does not name its own.
+inline constexpr std::uint64_t kTextObjectVersion = 1;
+
 // Parses a decimal number without leading zeros.
 std::optional<std::uint64_t> ParsePlainNumber(std::string_view text);
 // Parses exactly 20 decimal digits.
@@ -29,7 +32,8 @@ std::optional<std::uint64_t> ParseHexDigits(std::string_view text, std::size_t d
 std::string_view TakeField(std::string_view& text, char separator);
 
 // Returns the first three lines of a text object, which hold the version, the timeline and the log.
-std::string BeginTextObject(std::string_view label, LogId log);
+std::string BeginTextObject(std::string_view label, LogId log,
+                            std::uint64_t version = kTextObjectVersion);
 // Returns `text` followed by the line with its checksum.
 std::string EndTextObject(std::string text);
 
@@ -38,8 +42,10 @@ class TextObjectReader {
  public:
   // Checks the last line, and reads the first three. Returns kNotSupported for a newer version.
   // All other errors of this class are kCorruption.
-  static Result<TextObjectReader> Open(std::string_view text, std::string_view label);
+  static Result<TextObjectReader> Open(std::string_view text, std::string_view label,
+                                       std::uint64_t version_max = kTextObjectVersion);
 
+  std::uint64_t version() const { return version_; }
   LogId log() const { return log_; }
   bool at_end() const { return text_.empty(); }
   // Returns whether the next line starts with `name`.
@@ -56,6 +62,7 @@ class TextObjectReader {
   std::string_view text_;
   std::string_view line_;
   int line_number_ = 0;
+  std::uint64_t version_ = 0;
   LogId log_;
 };
 

@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "archive/backup_log.h"
-#include "archive/encryption/key_set.h"
+#include "archive/encryption/data_keys.h"
 #include "archive/long_job_store.h"
 #include "base/json_object.h"
 #include "base/strings.h"
@@ -94,7 +94,7 @@ class BackupRun {
         context_.service.environment.file_system(), context_.service.settings.archive_key_file);
     if (!keys) return OkStatus();
     ASSIGN_OR_RETURN(const archive::KeyFile file, keys());
-    RETURN_IF_ERROR(archive::EstablishDataKey(*store_, file, std::nullopt));
+    RETURN_IF_ERROR(archive::EstablishDataKeys(*store_, file, nullptr));
     return OkStatus();
   }
 

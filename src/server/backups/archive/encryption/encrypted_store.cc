@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -9,7 +10,9 @@
 
 #include <fmt/format.h>
 
+#include "archive/encryption/data_keys.h"
 #include "archive/encryption/key_set.h"
+#include "archive/encryption/stored_key_sets.h"
 #include "archive/log_description.h"
 #include "archive/names.h"
 #include "archive/text_object.h"
@@ -47,6 +50,16 @@ std::string ChunksOfDescription(std::string_view text) {
 }
 
 std::string PurposeOfObject(const std::string& name) { return "beachdb object " + name; }
+
+// Objects do not name their data key, so this function tries the keys on the first chunk.
+Result<std::string> DecryptWithAnyKey(const DataKeys& keys, std::string_view purpose,
+                                      std::string stored, ChunkRange range) {
+  const auto fits = [&](const SecretKey& key) {
+    return DecryptChunks(key, purpose, stored.substr(0, kCipherChunkBytes), {range.first, 1}).ok();
+  };
+  const SecretKey& key = *std::find_if(keys.begin(), keys.end() - 1, fits);
+  return DecryptChunks(key, purpose, std::move(stored), range);
+}
 
 // A writer starts with a description, and a base record says that something can be restored. The
 // keys are checked again before both, because the prefix may have been emptied meanwhile.
@@ -95,14 +108,14 @@ class PlainStore final : public objects::ForwardingStore {
   std::atomic<bool> is_checked_{false};
 };
 
-// The key sets pass through unchanged, so the functions of key_set.h also work on this store.
+// The key sets pass through unchanged, so the functions that manage them also work on this store.
 class EncryptedStore final : public objects::ForwardingStore {
  public:
   EncryptedStore(std::unique_ptr<ObjectStore> store, KeySource keys, Clock& clock)
       : ForwardingStore(std::move(store)), keys_(std::move(keys)), clock_(clock) {}
 
   Result<objects::Creation> Create(const std::string& name, std::string_view bytes) override {
-    if (name.starts_with(kKeysFolder)) return inner().Create(name, bytes);
+    if (IsInKeySetFolder(name)) return inner().Create(name, bytes);
     ASSIGN_OR_RETURN(const SecretKey key, KeyForWriting(name));
     ASSIGN_OR_RETURN(std::string stored, EncryptChunks(key, PurposeOfObject(name), bytes));
     if (ParseDescriptionName(name)) stored = FrameDescription(stored);
@@ -111,13 +124,13 @@ class EncryptedStore final : public objects::ForwardingStore {
 
   Result<MaybeBytes> ReadRange(const std::string& name, std::uint64_t offset,
                                std::size_t bytes_max) override {
-    if (name.starts_with(kKeysFolder)) return inner().ReadRange(name, offset, bytes_max);
-    const std::optional<SecretKey> used = KnownKey();
+    if (IsInKeySetFolder(name)) return inner().ReadRange(name, offset, bytes_max);
+    const std::size_t tried = KnownKeys().size();
     Result<MaybeBytes> read = ReadAndDecrypt(name, offset, bytes_max);
-    if (read.ok() || read.error().code() != Code::kCorruption || !used) return read;
-    // The prefix may have been emptied, and another writer may have given it a new data key.
-    ASSIGN_OR_RETURN(const SecretKey current, LoadKey());
-    return current == *used ? read : ReadAndDecrypt(name, offset, bytes_max);
+    if (read.ok() || read.error().code() != Code::kCorruption || tried == 0) return read;
+    // A rotation, or the first writer of an emptied prefix, may have chosen a new data key.
+    ASSIGN_OR_RETURN(const DataKeys keys, LoadKeys());
+    return keys.size() == tried ? read : ReadAndDecrypt(name, offset, bytes_max);
   }
 
   Result<std::vector<objects::ObjectInfo>> List(const std::string& folder, const std::string& after,
@@ -125,13 +138,13 @@ class EncryptedStore final : public objects::ForwardingStore {
     ASSIGN_OR_RETURN(std::vector<objects::ObjectInfo> page, inner().List(folder, after, count_max));
     for (objects::ObjectInfo& object : page) {
       if (ParseDescriptionName(object.name)) object.size = DigitsOfDescription(object.size) / 2;
-      if (!object.name.starts_with(kKeysFolder)) object.size = DecryptedSize(object.size);
+      if (!IsInKeySetFolder(object.name)) object.size = DecryptedSize(object.size);
     }
     return page;
   }
 
   Status Delete(const std::string& name) override {
-    RETURN_IF_ERROR(KeyForReading());
+    RETURN_IF_ERROR(KeysForReading());
     return inner().Delete(name);
   }
 
@@ -153,13 +166,13 @@ class EncryptedStore final : public objects::ForwardingStore {
       ASSIGN_OR_RETURN(stored, ReadChunks(name, range));
     }
     if (!stored) return stored;
-    ASSIGN_OR_RETURN(const SecretKey key, KeyForReading());
+    ASSIGN_OR_RETURN(const DataKeys keys, KeysForReading());
     if (ParseDescriptionName(name)) {
       if (DecodeLogDescription(*stored).ok()) return PlainLog(name);
       stored = ChunksOfDescription(*stored);
     }
     ASSIGN_OR_RETURN(std::string plain,
-                     DecryptChunks(key, PurposeOfObject(name), *std::move(stored), range)
+                     DecryptWithAnyKey(keys, PurposeOfObject(name), *std::move(stored), range)
                          .WithContext(name + ": "));
     plain.erase(0, offset - range.first * kPlainChunkBytes);
     plain.resize(std::min(plain.size(), bytes_max));
@@ -179,43 +192,55 @@ class EncryptedStore final : public objects::ForwardingStore {
                         url(), name, name.substr(kLogsFolder.size()))};
   }
 
-  std::optional<SecretKey> KnownKey() EXCLUDES(mu_) {
+  DataKeys KnownKeys() EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    return data_key_;
+    return reading_keys_;
   }
 
-  Result<SecretKey> LoadKey() EXCLUDES(mu_) {
+  Result<DataKeys> LoadKeys() EXCLUDES(mu_) {
     ASSIGN_OR_RETURN(const KeyFile file, keys_());
-    ASSIGN_OR_RETURN(const SecretKey key, ReadDataKey(inner(), file));
+    ASSIGN_OR_RETURN(const DataKeys keys, ReadDataKeys(inner(), file));
     MutexLock lock(mu_);
-    data_key_ = key;
-    return key;
+    reading_keys_ = UniteDataKeys(keys, reading_keys_);
+    return reading_keys_;
   }
 
-  Result<SecretKey> KeyForReading() {
-    const std::optional<SecretKey> key = KnownKey();
-    return key ? Result<SecretKey>(*key) : LoadKey();
+  Result<DataKeys> KeysForReading() {
+    DataKeys keys = KnownKeys();
+    return keys.empty() ? LoadKeys() : Result<DataKeys>(std::move(keys));
   }
 
   Result<SecretKey> KeyForWriting(const std::string& name) EXCLUDES(mu_) {
     const std::uint64_t now = clock_.MonotonicNanos();
+    std::shared_ptr<const EstablishedKeys> known;
+    bool needs_check = NeedsKeyCheck(name);
     {
       MutexLock lock(mu_);
-      if (data_key_ && now < next_check_ && !NeedsKeyCheck(name)) return *data_key_;
-      next_check_ = 0;
+      known = established_;
+      needs_check = needs_check || now >= next_check_;
+      if (needs_check) next_check_ = 0;
+    }
+    if (!needs_check) {
+      ASSIGN_OR_RETURN(const bool is_latest, IsLatestKeySet(inner(), known->stored));
+      if (is_latest) return known->keys.front();
     }
     ASSIGN_OR_RETURN(const KeyFile file, keys_());
-    ASSIGN_OR_RETURN(const SecretKey key, EstablishDataKey(inner(), file, KnownKey()));
+    ASSIGN_OR_RETURN(const EstablishedKeys found, EstablishDataKeys(inner(), file, known.get()));
     MutexLock lock(mu_);
-    data_key_ = key;
-    next_check_ = now + kKeyCheckNanos;
-    return key;
+    reading_keys_ = UniteDataKeys(found.keys, reading_keys_);
+    // Another thread may have found a newer data key meanwhile, which must not be forgotten.
+    if (established_ == known || IncludesDataKeys(found.keys, established_->keys)) {
+      established_ = std::make_shared<const EstablishedKeys>(found);
+      next_check_ = now + kKeyCheckNanos;
+    }
+    return found.keys.front();
   }
 
   const KeySource keys_;
   Clock& clock_;
   Mutex mu_;
-  std::optional<SecretKey> data_key_ GUARDED_BY(mu_);
+  DataKeys reading_keys_ GUARDED_BY(mu_);                               // only grows
+  std::shared_ptr<const EstablishedKeys> established_ GUARDED_BY(mu_);  // is null before an upload
   std::uint64_t next_check_ GUARDED_BY(mu_) = 0;
 };
 

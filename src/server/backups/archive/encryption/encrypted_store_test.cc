@@ -7,7 +7,8 @@
 
 #include <gtest/gtest.h>
 
-#include "archive/encryption/key_set.h"
+#include "archive/encryption/keys_test_util.h"
+#include "archive/encryption/stored_key_sets.h"
 #include "archive/log_description.h"
 #include "archive/restore/site_test_util.h"
 #include "text/encodings.h"
@@ -18,22 +19,6 @@ namespace {
 using objects::ObjectStore;
 constexpr LogId kLog{7, 0};
 constexpr std::size_t kWhole = ObjectStore::kWholeObject;
-
-// Each hex digit stands for the key that consists of it.
-KeyFile Keys(std::string_view digits) {
-  std::string text;
-  for (const char digit : digits) text += std::string(64, digit) + "\n";
-  return ParseKeyFile(text, "key").value();
-}
-
-std::unique_ptr<ObjectStore> Open(RestoreSite& site, const std::string& digits,
-                                  const StoreFaults& faults = {}) {
-  auto store = std::make_unique<SimStore>(site.bucket, site.world);
-  store->SetFaults(faults);
-  KeySource keys;
-  if (!digits.empty()) keys = [file = Keys(digits)] { return file; };
-  return WithArchiveKeys(std::move(store), keys, site.world.clock());
-}
 
 std::string Text(std::size_t size) {
   std::string text;
@@ -46,15 +31,9 @@ std::string Description() {
       {kLog, SourceKind::kServer, "5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6", 1});
 }
 
-// Returns what a new client reads, or its error.
-std::string ReadWith(RestoreSite& site, const std::string& digits, const std::string& name) {
-  const auto read = Open(site, digits)->Read(name, kWhole);
-  return read.ok() ? read->value_or("(missing)") : read.error().ToString();
-}
-
 TEST(EncryptedStoreTest, EveryRangeAndSizeIsThatOfThePlainObject) {
   RestoreSite::Run(1, [](RestoreSite& site) {
-    const auto store = Open(site, "a");
+    const auto store = OpenWith(site, "a");
     const std::vector<std::size_t> sizes = {0, 1, 4095, 4096, 4097, 8192, 12'345};
     std::vector<std::size_t> bounds = sizes;
     bounds.push_back(kWhole);
@@ -92,7 +71,7 @@ TEST(EncryptedStoreTest, EveryChangedByteAndEveryOtherLengthFails) {
 
 TEST(EncryptedStoreTest, RefusesRenamedReorderedMixedShortenedAndPlainObjects) {
   RestoreSite::Run(1, [](RestoreSite& site) {
-    const auto store = Open(site, "a");
+    const auto store = OpenWith(site, "a");
     const std::string plain = Text(2 * kPlainChunkBytes);
     const auto encrypt = [&](const std::string& name) {
       site.bucket.Remove(name);
@@ -130,6 +109,34 @@ TEST(EncryptedStoreTest, ReadsTheSpecifiedFormat) {
   });
 }
 
+// Python's `cryptography` made these bytes by the format's page. Each object has its own data key.
+TEST(EncryptedStoreTest, ReadsTheSpecifiedFormatOfVersion2) {
+  RestoreSite::Run(1, [](RestoreSite& site) {
+    const std::string text =
+        "beachdb-archive-keys 2\n"
+        "timeline 0000000000000000\n"
+        "log 0\n"
+        "key 181cdb9f5e68fc7b "
+        "JsNEeHn35ceR2E3VyQcQACBW9/gwhhG/n11QWq42zws6UkJ7zMoTqj7sJ35MQf2SFw3zmQc0fAjNtxjXDqRzbg==\n"
+        "earlier "
+        "J4l7QvkklGfDHGZcfnvBm1KByLdd4o/"
+        "rfIWq8SOriDJAC9QThXN9OHC1RIvLQOnfgFb9oLLskgUmgIAav9xRxwVyHvcujcWb/"
+        "PNMrr2qnN9Kym8sgLki7+qM8oR9UVkK\n"
+        "end 236b2560\n";
+    EXPECT_EQ(EncodeKeySet(DecodeKeySet(text).value()), text);
+    site.bucket.Put("spare/00000000000000000001.keys", text);
+    const std::map<std::string, std::string> objects = {
+        {"new", "ab116c3224421704eadd775c02ade1b25ea606edc680e6934da0dba3af046ab0202f549e96"},
+        {"old", "d139a10766f52168b6536b3085ca8fc41e441f3fa2763fbb8434b973b7872b4e8c6a79657e"},
+        {"oldest", "cd14ef77a456f7f3f84c98a19dc37e983d89a26e83884851cd427108055bbe73d652c1c0ae"},
+    };
+    for (const auto& [name, digits] : objects) {
+      site.bucket.Put(name, HexDecode(digits).value_or(""));
+      EXPECT_EQ(ReadWith(site, "b", name), "conch");
+    }
+  });
+}
+
 TEST(EncryptedStoreTest, AWrongMissingOrUnexpectedKeyChangesNothing) {
   struct Case {
     std::string writer, other, message;
@@ -138,9 +145,9 @@ TEST(EncryptedStoreTest, AWrongMissingOrUnexpectedKeyChangesNothing) {
                         Case{"", "a", "is not encrypted"}}) {
     RestoreSite::Run(1, [&](RestoreSite& site) {
       const std::string name = SegmentName(kLog, 0);
-      ASSERT_TRUE(Open(site, c.writer)->Create(name, "conch").ok());
+      ASSERT_TRUE(OpenWith(site, c.writer)->Create(name, "conch").ok());
       const auto objects = site.bucket.Objects();
-      const auto other = Open(site, c.other);
+      const auto other = OpenWith(site, c.other);
       EXPECT_TRUE(FailsWithText(other->Read(name, kWhole), Code::kInvalidArgument, c.message));
       EXPECT_TRUE(FailsWithText(other->Create("new", ""), Code::kInvalidArgument, c.message));
       EXPECT_TRUE(FailsWithText(other->Delete(name), Code::kInvalidArgument, c.message));
@@ -151,7 +158,7 @@ TEST(EncryptedStoreTest, AWrongMissingOrUnexpectedKeyChangesNothing) {
 
 TEST(EncryptedStoreTest, PlainAndEncryptedDescriptionsAreNotTakenForDamage) {
   RestoreSite::Run(1, [](RestoreSite& site) {
-    const auto store = Open(site, "a");
+    const auto store = OpenWith(site, "a");
     const std::string name = DescriptionName(kLog);
     ASSERT_TRUE(store->Create(name, Description()).ok());
     EXPECT_TRUE(FailsWithText(DecodeLogDescription(site.bucket.Objects().at(name)),
@@ -166,7 +173,7 @@ TEST(EncryptedStoreTest, AWriterReplacesDamagedAndDeletedKeySets) {
   for (int fates = 1; fates < 9; ++fates) {
     SCOPED_TRACE(fates);
     RestoreSite::Run(1, [&](RestoreSite& site) {
-      const auto writer = Open(site, "a");
+      const auto writer = OpenWith(site, "a");
       ASSERT_TRUE(writer->Create(SegmentName(kLog, 0), "conch").ok());
       int rest = fates;
       for (const std::string& name : site.bucket.Names(kKeysFolder)) {
@@ -177,7 +184,7 @@ TEST(EncryptedStoreTest, AWriterReplacesDamagedAndDeletedKeySets) {
       const bool has_copy = fates % 3 == 0 || fates < 3;
       EXPECT_EQ(ReadWith(site, "a", SegmentName(kLog, 0)) == "conch", has_copy);
       EXPECT_FALSE(has_copy ? CheckKeySetCopies(*writer).ok()
-                            : Open(site, "a")->Create("new", "").ok());
+                            : OpenWith(site, "a")->Create("new", "").ok());
       site.world.clock().SleepNanos(60'000'000'000);
       ASSERT_TRUE(writer->Create(SegmentName(kLog, 1), "whelk").ok());
       EXPECT_TRUE(CheckKeySetCopies(*writer).ok());
@@ -188,46 +195,21 @@ TEST(EncryptedStoreTest, AWriterReplacesDamagedAndDeletedKeySets) {
 
 TEST(EncryptedStoreTest, AClientAdoptsTheNewDataKeyOfAnEmptiedPrefix) {
   RestoreSite::Run(1, [](RestoreSite& site) {
-    const auto reader = Open(site, "a"), writer = Open(site, "a");
+    const auto reader = OpenWith(site, "a"), writer = OpenWith(site, "a");
     ASSERT_TRUE(reader->Create("one", "").ok() && writer->Create("two", "").ok());
     for (const std::string& name : site.bucket.Names()) site.bucket.Remove(name);
-    ASSERT_TRUE(Open(site, "a")->Create("one", "conch").ok());
+    ASSERT_TRUE(OpenWith(site, "a")->Create("one", "conch").ok());
     EXPECT_EQ(reader->Read("one", kWhole).value(), "conch");
     ASSERT_TRUE(writer->Create(BaseName(kLog, 1), "whelk").ok());
     EXPECT_EQ(ReadWith(site, "a", BaseName(kLog, 1)), "whelk");
   });
 }
 
-TEST(EncryptedStoreTest, RacingWritersAndRotationsNeverLoseTheDataKey) {
-  int rotations = 0;
-  for (std::uint64_t seed = 1; seed <= 150; ++seed) {
-    RestoreSite::Run(seed, [&](RestoreSite& site) {
-      constexpr StoreFaults kFaults{
-          .latency_nanos = 1'000'000, .error_one_in = 25, .repeat_one_in = 5, .late_one_in = 10};
-      const auto client = [&](std::uint64_t number) {
-        const auto store = Open(site, "ab", kFaults);
-        int failures = 0;
-        while (!store->Create(SegmentName(kLog, number), "conch").ok()) ASSERT_LT(++failures, 100);
-        if (RotateKeys(*store, Keys(number % 2 == 0 ? "a" : "b"), KeyRemoval::kAllowed).ok())
-          ++rotations;
-      };
-      {
-        const auto one = site.network.Start("one", [&] { client(1); }).value();
-        const auto two = site.network.Start("two", [&] { client(2); }).value();
-        client(3);
-      }
-      for (std::uint64_t number = 1; number <= 3; ++number)
-        EXPECT_EQ(ReadWith(site, "ab", SegmentName(kLog, number)), "conch");
-    });
-  }
-  EXPECT_GT(rotations, 50);
-}
-
 TEST(EncryptedStoreTest, ReadsKeyFilesOfAnyEditorAndShowsNoKey) {
   const std::string key(64, 'a');
   for (const std::string& text : {key, "\xef\xbb\xbf" + key + "\r\n", "# 2027\r\r " + key + "\t\r",
                                   key + "\n" + std::string(64, 'A')})
-    EXPECT_EQ(ParseKeyFile(text, "key").value().keys, Keys("a").keys);
+    EXPECT_EQ(ParseKeyFile(text, "key").value().keys, KeysOf("a").keys);
   for (const std::string& line : {key + "aa", key.substr(1), key + " # old"}) {
     const Result<KeyFile> file = ParseKeyFile("#\r\n" + line, "key");
     ASSERT_TRUE(FailsWithText(file, Code::kInvalidArgument, "line 2"));

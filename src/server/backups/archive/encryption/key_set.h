@@ -1,15 +1,10 @@
-// Keeps the data key of an encrypted archive in the store, wrapped with each of the operator's
-// keys.
-//
-// Invariant: the intact key set with the highest number is the valid one. A set is deleted only
-// below two equal, intact sets, so neither a race nor one damaged object loses the data key.
-//
-// A wrong or lost key is kInvalidArgument, because callers work around kCorruption.
+// A key set holds the data keys of an encrypted archive, wrapped with each of the operator's keys.
+// docs/internals/formats/archive-encryption.md specifies it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,40 +12,38 @@
 #include "archive/encryption/cipher.h"
 #include "archive/encryption/key_file.h"
 #include "beachdb/result.h"
-#include "objects/object_store.h"
 
 namespace beachdb::archive {
 
-// The wrapped copies of the data key, by the IDs of the keys that unwrap them.
-using KeySet = std::map<std::string, std::string>;
+inline constexpr std::size_t kKeySetBytesMax = 64u << 10;
+
+// Distinct data keys, the newest first.
+using DataKeys = std::vector<SecretKey>;
+
+bool IncludesDataKeys(const DataKeys& all, const DataKeys& some);
+// Returns `first`, followed by the keys that only `second` has.
+DataKeys UniteDataKeys(DataKeys first, const DataKeys& second);
+
+struct KeySet {
+  std::uint64_t earlier_count() const { return DecryptedSize(earlier.size()) / sizeof(SecretKey); }
+
+  // The newest data key, by the IDs of the operator's keys that unwrap it.
+  std::map<std::string, std::string> wrapped;
+  // The other data keys, encrypted with the newest. It is empty in version 1.
+  std::string earlier;
+
+  friend bool operator==(const KeySet&, const KeySet&) = default;
+};
 
 std::string EncodeKeySet(const KeySet& set);
 // Returns kCorruption for damage, and kNotSupported for a newer version.
 Result<KeySet> DecodeKeySet(std::string_view text);
 
-// Returns whether the store has a key set, which means that its archive is encrypted.
-Result<bool> HasKeySet(objects::ObjectStore& store);
-// Returns kCorruption if the archive is encrypted, but the second copy of its key set is lacking.
-Status CheckKeySetCopies(objects::ObjectStore& store);
-
-// Returns the data key, and changes nothing in the store.
-Result<SecretKey> ReadDataKey(objects::ObjectStore& store, const KeyFile& file);
-// Returns the data key, after it has made sure that the store has two copies of it. A store
-// without any gets `known`, which the caller has used there before, or else a new key if it has no
-// archive yet.
-Result<SecretKey> EstablishDataKey(objects::ObjectStore& store, const KeyFile& file,
-                                   const std::optional<SecretKey>& known);
-
-// The IDs of the keys that a rotation concerns.
-struct KeyRotation {
-  std::vector<std::string> added;
-  std::vector<std::string> kept;
-  std::vector<std::string> removed;
-};
-enum class KeyRemoval : std::uint8_t { kRefused, kAllowed };
-
-// Makes the keys of the file the only ones that open the archive. One of them must already do so.
-Result<KeyRotation> RotateKeys(objects::ObjectStore& store, const KeyFile& file,
-                               KeyRemoval removal);
+// Returns a set that each key of the file opens. REQUIRES: `keys` is not empty.
+Result<KeySet> WrapDataKeys(const DataKeys& keys, const KeyFile& file);
+// Returns the data keys of the set, or none if it does not open. A key of the file opens it, and so
+// does its newest data key among `known`, if the set has version 2. Returns kCorruption if the set
+// fails its authentication.
+Result<DataKeys> UnwrapDataKeys(const KeySet& set, const KeyFile& file, const DataKeys& known = {});
 
 }  // namespace beachdb::archive

@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "archive/catalog.h"
-#include "archive/encryption/key_set.h"
+#include "archive/encryption/stored_key_sets.h"
 #include "archive/restore/base_reader.h"
 #include "archive/restore/latest_state.h"
 #include "archive/restore/segment_chain.h"
