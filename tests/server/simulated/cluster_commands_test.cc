@@ -1,12 +1,8 @@
 // Tests what operators and clients see of a cluster on the data port and in the metrics.
 #include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include "reports/cluster_diagnosis.h"
 #include "reports/metric_export.h"
-#include "service/auth/password_fingerprint.h"
 #include "tests/server/simulated/fake_cluster.h"
 
 namespace beachdb::server_test::cluster_commands_test {
@@ -65,52 +61,6 @@ TEST(ClusterDiagnosisTest, EachProblemIsExplainedWithItsRemedy) {
     EXPECT_THAT(text, testing::ContainsRegex(c.pattern));
     EXPECT_EQ(diagnosis.healthy, c.healthy) << text;
   }
-}
-
-std::string FingerprintOf(const service::User& user, std::string_view secret = "secret") {
-  service::Users users;
-  users.Replace({user});
-  return service::FingerprintPasswords(users, secret);
-}
-
-TEST(ClusterDiagnosisTest, OnlyPasswordsThatCertainlyDifferAreAProblem) {
-  const auto of_digests = [](std::vector<std::string> digests) {
-    return FingerprintOf({.name = "u", .password_digests = std::move(digests)});
-  };
-  const auto of_hash = [](const char* hash, const char* digest_of_file) {
-    return FingerprintOf({.name = "u", .password_hash = hash, .digest_of_file = digest_of_file});
-  };
-  const char* const problem = "different passwords .*0003";
-  const char* const advice = "cannot tell whether";
-  const struct {
-    std::string first, third;  // The second member sends no fingerprint, like release 0.5.0.
-    const char* pattern;
-  } kCases[] = {
-      {of_digests({"a"}), of_digests({"b"}), problem},
-      {of_digests({"a"}), of_digests({"a", "b"}), problem},
-      {of_digests({}), FingerprintOf({.name = "u", .accepts_any_password = true}), problem},
-      {of_hash("salt1", "a"), of_hash("salt2", "b"), problem},
-      {of_digests({"a", "b"}), of_digests({"b", "a"}), "^$"},
-      {of_hash("salt1", "a"), of_hash("salt2", "a"), "^$"},
-      {of_hash("salt1", "a"), of_digests({"a"}), "^$"},
-      {of_hash("salt1", ""), of_hash("salt1", ""), "^$"},
-      {of_digests({"a"}), "malformed", "^$"},
-      {of_hash("salt1", ""), of_hash("salt2", ""), advice},
-      {of_hash("salt1", ""), of_digests({"a"}), advice},
-  };
-  for (const auto& c : kCases) {
-    SCOPED_TRACE(&c - kCases);
-    ClusterStatus status = HealthyStatus();
-    const std::string name(service::kPasswordFingerprintName);
-    status.members[0].report->options = {{name, c.first}};
-    status.members[2].report->options = {{name, c.third}};
-    const service::ClusterDiagnosis diagnosis = service::DiagnoseCluster(status);
-    const std::string text = diagnosis.problems.empty() ? "" : diagnosis.problems.front();
-    EXPECT_THAT(text, testing::ContainsRegex(c.pattern));
-    EXPECT_THAT(text, Not(HasSubstr(service::ParsePasswordFingerprint(c.first)->passwords)));
-    EXPECT_EQ(diagnosis.healthy, c.pattern != problem);
-  }
-  EXPECT_NE(FingerprintOf({.name = "u", .password_digests = {"a"}}, "other"), of_digests({"a"}));
 }
 
 FAKE_CLUSTER_TEST(ClusterCommandsTest, StatusShowsTheMembersAndEscapesTheirText) {

@@ -85,7 +85,8 @@ Result<std::vector<service::User>> ReadRedisUsers(const service::AccessSettings&
   return service::ParseAclFile(*text, channels).WithContext(path + ":");
 }
 
-Result<std::string> HashOfFilePassword(const std::string& password, service::Users* current) {
+Result<std::string> HashOfPasswordFile(const std::string& path, service::Users* current) {
+  ASSIGN_OR_RETURN(const std::string password, service::ReadPasswordFile(PosixFileSystem(), path));
   const service::UserRef same = current != nullptr ? current->Verify("default", password) : nullptr;
   if (same != nullptr && !same->password_hash.empty()) return same->password_hash;
   return service::HashPassword(password);
@@ -104,20 +105,15 @@ Status AddDefaultUser(const Settings& settings, service::Users* current,
   if (has_file && !settings.password_hash.empty()) return conflict("password-hash");
   if (!settings.access.Get("requirepass").empty()) return conflict("requirepass");
   std::string hash = settings.password_hash;
-  std::string digest;
   if (has_file) {
-    ASSIGN_OR_RETURN(const std::string password,
-                     service::ReadPasswordFile(PosixFileSystem(), settings.password_file)
-                         .WithContext("password-file: "));
-    ASSIGN_OR_RETURN(hash, HashOfFilePassword(password, current).WithContext("password-file: "));
-    ASSIGN_OR_RETURN(digest, service::PasswordDigest(password));
+    ASSIGN_OR_RETURN(
+        hash, HashOfPasswordFile(settings.password_file, current).WithContext("password-file: "));
   }
   RETURN_IF_ERROR(service::CheckPasswordHash(hash));
   if (std::any_of(users.begin(), users.end(),
                   [](const auto& user) { return user.name == "default"; }))
     return conflict(settings.users_file.empty() ? "an ACL rule" : settings.users_file);
-  users.push_back(
-      {.name = "default", .password_hash = hash, .admin = true, .digest_of_file = digest});
+  users.push_back({.name = "default", .password_hash = hash, .admin = true});
   return OkStatus();
 }
 

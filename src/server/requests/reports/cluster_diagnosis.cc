@@ -4,13 +4,11 @@
 #include <cstddef>
 #include <cstdlib>
 #include <map>
-#include <optional>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/strings.h"
-#include "service/auth/password_fingerprint.h"
 #include "service/flag_rules.h"
 
 namespace beachdb::service {
@@ -35,7 +33,6 @@ class ClusterDiagnoser {
       for (const MemberStatus& member : status_.members)
         member.live ? CheckLiveMember(member) : ExplainSilence(member);
       CheckAgreement();
-      CheckPasswords();
       CheckEvictedDatabases();
       if (sharding_ != nullptr) AddShardProblems();
     }
@@ -48,7 +45,6 @@ class ClusterDiagnoser {
       AdviseOnTime();
       AdviseOnVersions();
       AdviseOnFlags();
-      AdviseOnSaltedHashes();
       AdviseOnVoters();
     }
     return {std::move(problems_), healthy};
@@ -229,54 +225,6 @@ class ClusterDiagnoser {
           "password-hash and limits, and reload them with SIGHUP.",
           status_.version == cluster::kReceiptsVersion ? ", or different job-queues" : "", digests);
     }
-  }
-
-  // Returns the password fingerprint of a live member. A member of release 0.5.0 has none.
-  static std::optional<PasswordFingerprint> FingerprintOf(const MemberStatus& member) {
-    if (!member.live || !member.report) return std::nullopt;
-    for (const auto& [name, value] : member.report->options) {
-      if (name == kPasswordFingerprintName) return ParsePasswordFingerprint(value);
-    }
-    return std::nullopt;
-  }
-
-  // Lists the members in groups, without the fingerprints, which must stay among the members.
-  static std::string GroupsOf(const MembersByValue& members_by_value) {
-    std::string text;
-    for (const auto& [value, ids] : members_by_value)
-      text += (text.empty() ? "" : " against ") + ids;
-    return text;
-  }
-
-  void CheckPasswords() {
-    // Passwords are comparable only if the users agree, and the same ones have salted hashes.
-    std::map<std::pair<std::uint64_t, std::string>, MembersByValue> comparable;
-    for (const MemberStatus& member : status_.members) {
-      if (const auto fingerprint = FingerprintOf(member)) {
-        NoteValue(comparable[{member.report->config_digest, fingerprint->salted_users}],
-                  fingerprint->passwords, member);
-      }
-    }
-    for (const auto& [users, members_by_passwords] : comparable) {
-      if (members_by_passwords.size() < 2) continue;
-      Add("The members accept different passwords ({}), so a revoked password may still work, and "
-          "a failover may lock clients out. Give all nodes the same passwords, and reload them "
-          "with SIGHUP.",
-          GroupsOf(members_by_passwords));
-    }
-  }
-
-  // The difference leaves the cluster healthy, because the hashes may be those of equal passwords.
-  void AdviseOnSaltedHashes() {
-    MembersByValue members_by_hashes;
-    for (const MemberStatus& member : status_.members) {
-      if (const auto fingerprint = FingerprintOf(member))
-        NoteValue(members_by_hashes, fingerprint->salted_hashes, member);
-    }
-    if (members_by_hashes.size() < 2) return;
-    Add("The members have different values of password-hash ({}), so the status cannot tell "
-        "whether their passwords agree. Copy each hash to all nodes.",
-        GroupsOf(members_by_hashes));
   }
 
   void CheckEvictedDatabases() {

@@ -14,7 +14,6 @@
 #include "base/try.h"
 #include "replication/shards/replica_pools.h"
 #include "server_base/codec.h"
-#include "service/auth/password_fingerprint.h"
 #include "service/notify/tracking.h"
 
 namespace beachdb::cluster {
@@ -32,24 +31,14 @@ std::uint64_t ConfigDigestOf(const service::Service& service, std::uint32_t clus
   return crc32c::Value(options);
 }
 
-std::vector<ReportedOption> ReportedFlagsOf(const service::Shard& shard,
-                                            const std::string& password_fingerprint) {
+std::vector<ReportedOption> ReportedFlagsOf(const service::Shard& shard) {
   std::vector<ReportedOption> flags;
   for (const auto& [name, value] : shard.stored_options.flags()) flags.push_back({name, value});
   // The archive's claims travel as names without values. No stored option has such a name.
   if (shard.number == kRootShard && shard.archive != nullptr) {
     for (std::string& claim : shard.archive->claims()) flags.push_back({std::move(claim), ""});
   }
-  if (!password_fingerprint.empty())
-    flags.push_back({std::string(service::kPasswordFingerprintName), password_fingerprint});
   return flags;
-}
-
-std::optional<std::string> FingerprintKeyOf(const service::Shard& shard,
-                                            const PeerSecurity& security) {
-  if (shard.number != kRootShard || (security.secret.empty() && !security.tls_server))
-    return std::nullopt;
-  return security.secret;
 }
 
 }  // namespace
@@ -62,7 +51,6 @@ RaftLoop::RaftLoop(Surroundings around, std::unique_ptr<RaftGroup> group)
       status_(around.status),
       identity_(around.identity),
       peers_(around.peers),
-      fingerprint_key_(FingerprintKeyOf(context_.shard, around.security)),
       group_(std::move(group)),
       pacing_(context_, *group_, peers_),
       reads_(context_, *group_, peers_),
@@ -274,7 +262,6 @@ void RaftLoop::DoPeriodicWork() {
   periodic_at_ = now_ + kPeriod;
   CheckChecksums();
   UpdateHealth();
-  UpdatePasswordFingerprint();
   peers_.NoteSyncTime(context_.id, group.RecentSyncNanos());
   group.SetQuorumSyncNanos(peers_.QuorumSyncNanos(group.members()));
   time_.Sweep();
@@ -293,13 +280,6 @@ void RaftLoop::DoPeriodicWork() {
   PublishStatus();
   owner_.Publish();
   shared.sequencer_inbox.Post([](SequencerInput& input) { input.timer = true; });
-}
-
-void RaftLoop::UpdatePasswordFingerprint() {
-  const service::Users& users = context_.service.users;
-  const std::uint64_t generation = users.generation();
-  if (fingerprint_key_ && std::exchange(fingerprinted_generation_, generation) != generation)
-    password_fingerprint_ = service::FingerprintPasswords(users, *fingerprint_key_);
 }
 
 void RaftLoop::UpdateHealth() {
@@ -356,7 +336,7 @@ NodeReport RaftLoop::Report() const {
           .comparing = comparing > checksum.index,
           .checksum = checksum,
           .health = health_,
-          .options = ReportedFlagsOf(context_.shard, password_fingerprint_)};
+          .options = ReportedFlagsOf(context_.shard)};
 }
 
 void RaftLoop::CheckChecksums() {

@@ -15,8 +15,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -167,7 +165,6 @@ class RaftLoop {
   void DoPeriodicWork();
   NodeReport Report() const;
   void UpdateHealth();
-  void UpdatePasswordFingerprint();
   void CheckChecksums();
   void PublishStatus();
   void AnnounceMilestones();
@@ -177,11 +174,6 @@ class RaftLoop {
   NodeStatus& status_;
   StoredIdentity& identity_;
   PeerTable& peers_;
-
-  // Is nullopt for a shard's replica, and if any local account could join and read the reports.
-  const std::optional<std::string> fingerprint_key_;
-  std::string password_fingerprint_;
-  std::uint64_t fingerprinted_generation_ = 0;  // see Users::generation
 
   NodeHealth health_;
   std::uint64_t now_ = 0;  // when the current iteration began to handle input

@@ -46,9 +46,6 @@ struct User {
   // the patterns that are prefixes, and serve only for ranges of keys.
   std::optional<AclRules> rules = {};
 
-  // The digest of the password in password-file. Nodes can compare it, unlike the salted hash.
-  std::string digest_of_file = {};
-
   // Returns whether a client is this user before it logs in.
   bool is_anonymous() const { return is_enabled && accepts_any_password && name == "default"; }
 
