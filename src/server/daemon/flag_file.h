@@ -13,8 +13,6 @@
 
 namespace beachdb::server {
 
-inline constexpr std::string_view kFlagFileName = "BEACHD-FLAGS";
-
 struct RememberedFlags {
   std::string database;  // the UUID of the database on which the flags have acted
   service::OptionMap flags;

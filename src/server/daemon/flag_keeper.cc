@@ -10,9 +10,10 @@
 #include "archive/source_support.h"
 #include "base/strings.h"
 #include "base/try.h"
-#include "protocol/answer.h"
+#include "daemon/shard_call.h"
 #include "server_base/codec.h"
 #include "server_base/time_stamp.h"
+#include "service/errors.h"
 #include "service/time_units.h"
 #include "service/write/own_writes.h"
 
@@ -193,38 +194,14 @@ Result<bool> FlagKeeper::StoreDirectly(const Updates& updates) {
 }
 
 Result<bool> FlagKeeper::StoreByCommand(const Updates& updates) {
-  constexpr std::uint64_t kTimeout = 5 * service::kSecond;
-  const auto pipeline = std::make_shared<service::Pipeline>(0, service_.memory);
-  const auto is_complete = std::make_shared<std::atomic<bool>>(false);
-  if (const auto view = service_.shard_view()) {
-    pipeline->SetShard(view->RouteOf(0).observer);
-  } else {
-    pipeline->SetShard(service_.shard().shared_from_this());
-  }
-  pipeline->route = service::Route::kWrite;
-  pipeline->client.dialect = protocol::Dialect::kUnframed;
-  pipeline->client.login = service::ServerLogin(service_.users);
-  pipeline->client.timeout = kTimeout;
-  pipeline->on_complete = [is_complete](const service::PipelineRef& /*ended*/) {
-    *is_complete = true;
-  };
   const std::string encoded = cluster::Encode(updates);
-  const std::array<std::string_view, 3> args = {"beach.shared", "options", encoded};
-  pipeline->Add({.spec = service_.commands.Find(args[0])}, args);
-  pipeline->Account();
-  pipeline->Send();
-  service_.host.Submit(pipeline);
-
-  const std::uint64_t deadline = service_.clock.MonotonicNanos() + kTimeout;
-  while (!*is_complete && !stopping_ && service_.clock.MonotonicNanos() < deadline)
-    service_.clock.SleepNanos(service::kMillisecond);
-  if (!*is_complete || !pipeline->done()) {
-    pipeline->Abandon();
-    return false;  // That is normal in an election or a split.
-  }
-  ASSIGN_OR_RETURN(const Answer answer, protocol::DecodeAnswer(pipeline->replies));
-  RETURN_IF_ERROR(answer.status);
-  return answer.integer == 1;
+  ShardCall call(FirstShard(service_),
+                 std::array<std::string_view, 3>{"beach.shared", "options", encoded});
+  const Result<Answer> answer = call.Await(stopping_);
+  if (answer.ok()) return answer->integer == 1;
+  const bool is_passing = answer.error().code() == Code::kBusy ||
+                          answer.error().message().starts_with(service::kUnknownOutcome);
+  return is_passing ? Result(false) : answer.error();
 }
 
 void FlagKeeper::LogOutcome(const service::FlagSituation& situation,
