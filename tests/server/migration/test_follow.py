@@ -191,7 +191,7 @@ class FollowTest(MigrationTest):
         source("SWAPDB", 8, 9)
         source("INCR", "after")
         follow = ("--connect", target.socket, "follow", source.socket)
-        self.assertRegex(self.beach(*follow, code=2), "SET large: .*max-value-size.*--skip-unsupported.*--detach")
+        self.assertRegex(self.beach(*follow, code=2), "SET 'large': .*max-value-size.*--skip-unsupported.*--detach")
         self.assertEqual(target("KEYS", "*"), [b"before"])
         target("CONFIG", "SET", "max-value-size", "1mb")
         self.assertRegex(self.beach(*follow, code=2), "SWAPDB 8 .*does not have this command")
