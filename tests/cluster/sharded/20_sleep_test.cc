@@ -248,7 +248,8 @@ SHARDED_TEST(SleepTest, ATimeThatIsALittleBehindCatchesUpInItsSleep) {
   const std::uint64_t end = LogEndOf(*this, 5);
   AwaitSleep();
   EXPECT_GE(NowMs() - began_ms, 15'000u) << "the time may run only 0.5% faster";
-  EXPECT_EQ(LogEndOf(*this, 5), end + 1);
+  // In about one of ten orders of the threads, the leader logs its time twice.
+  EXPECT_THAT(LogEndOf(*this, 5) - end, testing::AnyOf(1u, 2u));
   EXPECT_GE(StatusOf(FollowerOf(5), 5).clock_lead_ms, -15);
 }
 
