@@ -468,9 +468,9 @@ bool Connection::DropIfStalled() {
 }
 
 bool Connection::Sweep() {
-  // A stop would close a connection with a blocked pop, and so return the jobs of its script.
-  if (loop_.holds_pops && has_receipts() && receipts_->has_run_taking_script())
-    EndWaits(service::WaitEnd::kTimeout);
+  // A stop would close a connection with a blocked pop, and so return the jobs that the pop has not
+  // confirmed, which are those of a script or of another queue.
+  if (loop_.holds_pops && has_receipts()) EndWaits(service::WaitEnd::kTimeout);
   const bool must_poll = dispatcher_.Expire();
   if (DropIfStalled()) return true;
   const bool has_ended_messages = (interest_.write || unsent_pops_.awaits_reset()) && !peer_lost_ &&

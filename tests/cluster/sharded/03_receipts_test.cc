@@ -111,6 +111,19 @@ RECEIPT_TEST(AStoppingNodeConfirmsALongJob) {
   }
 }
 
+RECEIPT_TEST(AStopDoesNotCutOffAWorkerThatWaitsForAnotherQueue) {
+  settings.job_queues_hold = 60 * kSecond;
+  FormWithLedger();
+  const int node = Forwarder();
+  RespClient worker = Connect(node);
+  ledger->AllowConfirmation(TakeJob(worker, queue));
+  worker.Send("BZPOPMAX " + KeyIn(shard, "elsewhere") + " 0");
+  Pass(10);
+  Stop(node);
+  EXPECT_EQ(ledger->FindOpenJob(), "");
+  Start(node);
+}
+
 RECEIPT_TEST(AJumpOfTheClocksNeitherReturnsNorConfirmsAJob) {
   FormWithLedger();
   RespClient worker = Connect(Forwarder());

@@ -68,7 +68,6 @@ class OpenReceipts {
   bool awaits_reset() const { return closed_at_ && trusting_close_ > 0; }
   // Returns whether a stop must wait for a receipt. One that a record ends needs no connection.
   bool delays_stop() const { return without_record_ > 0; }
-  bool has_run_taking_script() const { return !script_queue_.empty(); }
   std::size_t memory_usage() const { return bytes_; }
 
  private:
