@@ -482,6 +482,10 @@ bool Connection::Sweep() {
   if (service_.cluster != nullptr && phase_ == Phase::kOpen && !loop_.stopping_since &&
       MissesMessages())
     Drop();
+  if (phase_ == Phase::kOpen && session_.is_revoked()) {
+    session_.subscriptions().empty() ? EndWaits(service::WaitEnd::kTimeout) : Drop();
+    return true;
+  }
   if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
   if (has_pending()) return must_poll || gone();
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
@@ -543,6 +547,7 @@ void Connection::DeliverMessage(const service::Subscription& subscription,
   using enum service::Subscription::Kind;
   // A message after a gap would tell the client that it has missed nothing.
   if (message_gaps_ != service_.message_gaps && !session_.subscriptions().empty()) return Drop();
+  if (!service_.users.are_current()) return Drop();  // The user may have lost the channel.
   if (!session_.Wants(subscription, *message) || !AcceptsPush()) return;
   protocol::Reply reply(out_.tail(), session_.dialect);
   subscription.kind == kPattern

@@ -252,7 +252,7 @@ class Daemon {
                      ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
     std::string token;
     if (NeedsHttpToken(settings_)) {
-      ASSIGN_OR_RETURN(token, service::GeneratePassword(kTokenDigits));
+      ASSIGN_OR_RETURN(token, service::GeneratePassword(kHttpTokenDigits));
     }
     const std::string page = http_listeners.empty()
                                  ? ""
@@ -327,7 +327,6 @@ class Daemon {
   const Logger& logger() { return server_.service().logger; }
 
  private:
-  static constexpr std::size_t kTokenDigits = 32;
   static constexpr std::uint64_t kReleaseInterval = 2 * service::kSecond;
 
   std::uint64_t AccountedMemory() {
@@ -372,7 +371,7 @@ class Daemon {
           fmt::format("{} stays {} until a restart", setting.name, setting.Get(loaded_)));
       RETURN_IF_ERROR(setting.Set(next, setting.Get(loaded_)));
     }
-    ASSIGN_OR_RETURN(const Access access, LoadAccess(next, &server_.service().users));
+    ASSIGN_OR_RETURN(const Access access, LoadAccess(next));
     RETURN_IF_ERROR(CheckAccessChange(server_.service(), next, access));
     if (next.sentinel_password_hash.empty() && !loaded_.sentinel_password_hash.empty())
       return service::InvalidArgument("removing sentinel-password-hash needs a restart");

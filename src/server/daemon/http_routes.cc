@@ -325,6 +325,13 @@ bool IsPublicPath(std::string_view path) {
   return path == "/" || path == "/health" || path == "/ready";
 }
 
+// Returns whether the path describes the node or its cluster, and shows no keys.
+bool ShowsOnlyState(std::string_view path) {
+  if (!path.starts_with(inspector::kApiPath)) return path == "/metrics" || path == "/status";
+  path.remove_prefix(inspector::kApiPath.size());
+  return path == "session" || path == "overview" || path == "samples" || path == "cluster";
+}
+
 HttpResponse AnswerReadiness(const service::Service& service, const HttpRequest& request) {
   const std::string_view purpose = request.Parameter("to");
   if (!purpose.empty() && purpose != "stop") return HttpError(400, "to: the only value is stop");
@@ -420,6 +427,8 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request,
   if (std::optional<HttpResponse> response = RespondWithoutLogin(service, request))
     return *std::move(response);
   const std::string& path = request.path;
+  // The lease comes first, because its renewal may bring other users.
+  const bool has_current_users = service.users.are_current();
   HttpReader reader(service, request);
   if (!reader.LogIn()) return HttpError(401, kLoginNeeded);
   const service::User* const user = reader.user();
@@ -427,6 +436,10 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request,
   // The metrics hold no text of users.
   if (NeedsHttpToken(service.settings) && !HasShownSecret(request, *user) && path != "/metrics")
     return HttpError(403, kTokenNeeded);
+  if (user->is_anonymous() && IsDeniedOnHttp(service, request.peer))
+    return HttpError(403, "the user 'default' has no password, so only local clients are admitted");
+  if (!has_current_users && !ShowsOnlyState(path))
+    return HttpError(503, "this node may have missed a change of the users; use another node");
   if (path.starts_with(inspector::kApiPath))
     return Inspect(service, *user, request, samples, archive);
   if (path == "/metrics" || path == "/status") {

@@ -161,7 +161,7 @@ class SentinelServer {
 
   service::Service& service_;
   net::Network& network_;
-  service::Users users_;
+  service::Users users_{service_.clock};
   std::atomic<bool> stopping_{false};
   std::unique_ptr<net::Poller> poller_;
   std::optional<SentinelLogins> logins_;

@@ -15,6 +15,7 @@
 #include "daemon/replica_workers.h"
 #include "daemon/saving/saver.h"
 #include "daemon/startup/copied_clock.h"
+#include "daemon/users/user_keeper.h"
 #include "inspector/archive_search.h"
 #include "io/private_files.h"
 #include "predecessor/takeover.h"
@@ -94,6 +95,7 @@ Server::Server(service::Settings& settings, ServerContext context)
                context_.sink),
       sharding_(node_ != nullptr ? std::make_unique<sharding::ShardedNode>() : nullptr),
       flag_keeper_(std::make_unique<FlagKeeper>(service_, context_.network)),
+      user_keeper_(std::make_unique<UserKeeper>(service_, context_.network)),
       saver_(std::make_unique<Saver>(service_, context_.network, redis_directory_, [this] {
         return std::max(service::LowSpaceMark(service_.settings),
                         node_ != nullptr ? node_->reserve_bytes() : 0);
@@ -101,6 +103,7 @@ Server::Server(service::Settings& settings, ServerContext context)
   service_.cluster = node_.get();
   service_.sharding = sharding_.get();
   service_.routers = &routers_;
+  service_.user_control = user_keeper_.get();
   service_.on_hazard = context_.on_hazard;
   service_.load.serve_clients = std::bind_front(&Server::ServeDuringLoad, this);
   shard_.group = node_.get();
@@ -115,6 +118,7 @@ Server::Server(service::Settings& settings, ServerContext context)
 Server::~Server() {
   saver_->Stop();
   flag_keeper_->Stop();
+  user_keeper_->Stop();
   // Without a call of Stop, the reactors need not wait for the cluster to decide pending writes.
   if (node_ != nullptr) {
     sharding_->StopThreads();
@@ -144,8 +148,10 @@ Status Server::Start(const Access& access) {
     ASSIGN_OR_RETURN(listeners_.emplace_back(),
                      network.Listen({.path = settings.unix_socket, .mode = mode}));
   }
+  RETURN_IF_ERROR(user_keeper_->Open());
   RETURN_IF_ERROR(OpenDatabase());
   RETURN_IF_ERROR(redis_directory_.Open());
+  RETURN_IF_ERROR(user_keeper_->PrepareToServe(/*has_directory=*/!is_in_lobby()));
   if (node_ == nullptr) {
     RemoveLeftoverCheckpoints(shard_);
     flag_keeper_->ApplyBeforeServing();
@@ -157,6 +163,7 @@ Status Server::Start(const Access& access) {
   RETURN_IF_ERROR(StartArchive());
   RETURN_IF_ERROR(StartSweeper());
   RETURN_IF_ERROR(saver_->Start());
+  RETURN_IF_ERROR(user_keeper_->Start());
   service_.load.is_running = false;
   if (has_loaded) {
     WakeTimer();
@@ -369,7 +376,7 @@ void Server::ReplaceAccess(const Access& access) {
   } else {
     peer_security_ = peers;
   }
-  service_.users.Replace(access.users);
+  user_keeper_->Configure(access);
   service::Metrics& metrics = service_.metrics;
   metrics.tls_cert_expiry = access.tls ? access.tls->CertificateExpiry() : 0;
   metrics.tls_client_ca_expiry = access.tls ? access.tls->AuthorityExpiry() : 0;
@@ -413,6 +420,7 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
     node_->CancelAdministration();
     sharding_->CancelAdministration();
   }
+  user_keeper_->Stop();
   StopReactors(Reactor::AfterClients::kExit);
   threads_.clear();
   rdb_sender_.reset();

@@ -25,6 +25,7 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/access/access.h"
 #include "daemon/access/listeners.h"
 #include "daemon/reactor.h"
 #include "daemon/server_archive.h"
@@ -59,6 +60,7 @@ namespace beachdb::server {
 
 class FlagKeeper;
 class Saver;
+class UserKeeper;
 
 // The dependencies of a server, which tests can replace with simulated ones. They must outlive the
 // server.
@@ -84,14 +86,6 @@ struct ServerContext {
   std::function<bool()> should_stop = {};  // lets a signal end the load of Redis's files
 };
 
-// The authentication settings: the users, and the TLS certificates if TLS is on.
-struct Access {
-  std::vector<service::User> users;
-  std::optional<net::TlsContext> tls;
-  cluster::PeerSecurity peers = {};        // for the peer port of a cluster's node
-  std::vector<std::string> warnings = {};  // about settings that are probably mistakes
-};
-
 class Server final : private service::Host {
  public:
   Server(service::Settings& settings, ServerContext context);
@@ -99,9 +93,9 @@ class Server final : private service::Host {
 
   // Listens, opens the database and starts all threads.
   Status Start(const Access& access);
-  // Replaces the users and certificates. Open connections get the new permissions of their users. A
-  // connection whose certificate is no longer trusted is closed before its next command. The
-  // secret of the peer port is not replaced.
+  // Replaces the configured users (see users/user_plan.h) and the certificates. Open connections
+  // get the new permissions of their users. A connection whose certificate is no longer trusted is
+  // closed before its next command. The secret of the peer port is not replaced.
   void ReplaceAccess(const Access& access) EXCLUDES(mu_);
   // Acts on the changed flags of the stored options (see service/flag_rules.h).
   Status ReloadFlags(const service::Settings& settings);
@@ -190,6 +184,7 @@ class Server final : private service::Host {
   std::optional<Workers> unbounded_workers_;
   std::optional<Sweeper> sweeper_;
   const std::unique_ptr<FlagKeeper> flag_keeper_;
+  const std::unique_ptr<UserKeeper> user_keeper_;
   predecessor::RedisDirectory redis_directory_{service_};
   const std::unique_ptr<Saver> saver_;
   std::unique_ptr<RdbSender> rdb_sender_;

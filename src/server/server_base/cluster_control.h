@@ -140,6 +140,8 @@ struct ClusterStatus {
   std::uint64_t log_last_index = 0;
   std::uint64_t log_bytes = 0;
   std::vector<MemberStatus> members;
+  // When this node has last seen a member leave, in monotonic nanoseconds, or 0.
+  std::uint64_t member_left_at = 0;
   // The number of nodes, beyond the first, that have every acknowledged write on disk.
   std::uint64_t durable_replicas = 0;
   // How far the cluster's time is ahead of the system clocks of a majority of the voters.

@@ -46,7 +46,7 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
                    records.Get(std::string(kNamedOptionPrefix) + "maxmemory", value));
   if (has_options || has_expiry_index) add_key(kStoredOptionPrefix);
   // The names of these records show by themselves that the server has written them.
-  for (const char* name : {"job-queues", "maxmemory", "stream-idmp"})
+  for (const char* name : {"job-queues", "maxmemory", "stream-idmp", "users"})
     add_prefix(std::string(kNamedOptionPrefix) + name);
   add_prefix(types::kStagePrefix);
   add_key(service::kOwnWriteKey);

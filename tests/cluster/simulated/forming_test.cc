@@ -39,7 +39,7 @@ TEST(FormingTest, NodesWaitWithoutWritingAFileUntilAllArePresent) {
     sim.AwaitStatus(0, "connection refused");
     EXPECT_THAT(sim.Ask(0, "SET a 1"), StartsWith("-TRYAGAIN"));
     EXPECT_THAT(StaleGet(sim, 0, "a"), StartsWith("-TRYAGAIN"));
-    EXPECT_THAT(sim.Ask(0, "BEACH.CLUSTER COMPARE"), HasSubstr("not a working member"));
+    EXPECT_THAT(sim.Ask(0, "BEACH.CLUSTER COMPARE"), HasSubstr("has not joined the cluster"));
     EXPECT_THAT(sim.Ask(0, "INFO"), HasSubstr("raft_role:joining"));
     EXPECT_FALSE(sim.ServiceOf(0).ready());
     EXPECT_THAT(sim.node(0).logged, HasSubstr("waits to form a cluster of 3 nodes"));

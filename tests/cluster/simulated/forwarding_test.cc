@@ -71,8 +71,9 @@ CLUSTER_TEST(ForwardingTest, AReplyCountsAgainstTheMemoryOfTheFollower) {
   EXPECT_EQ(Ask(1, "INCR n"), "1");
 }
 
+// The nodes of the next two tests keep their own users, because one of them is older.
 CLUSTER_TEST(ForwardingTest, AnAnonymousClientGetsNoRightsOnALeaderWithUsers) {
-  AddNode();
+  node(AddNode()).version = cluster::kOldestVersion;
   node(0).access.users = {
       {.name = "default", .password_hash = *service::HashPassword("root", 2), .admin = true}};
   Form(3);
@@ -85,6 +86,7 @@ CLUSTER_TEST(ForwardingTest, TheLeaderChecksTheRightsAgainstItsOwnUsers) {
   const std::string hash = *service::HashPassword("till", 2);
   for (int i = 0; i < 3; ++i)
     node(AddNode()).access.users = {{"shop", hash, {""}, {i == 0 ? "shop:" : ""}}};
+  node(0).version = cluster::kOldestVersion;
   Form(3);
   EXPECT_THAT(Ask(1, "AUTH shop till\nSET shop:a 1\nSET other 1"), StartsWith("OK, OK, -NOPERM"));
 }

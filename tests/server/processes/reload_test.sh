@@ -51,7 +51,7 @@ check "its receipt stays open" "* q *" cli BEACH.RECEIPTS LIST
 reload "password-hash = \"$(echo root | beachd --hash-password)\""
 check "a reload turns authentication on" "NOAUTH*" cli GET a
 reload ''
-check "but never off" "*not reloaded: removing all passwords*" outcome
+check "but never off" "*not reloaded: a reload cannot remove the login*" outcome
 check "the password is still needed" "NOAUTH*" cli GET a
 check "and still valid" PONG cli -a root PING
 

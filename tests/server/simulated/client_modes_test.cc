@@ -20,9 +20,9 @@ SIM_TEST(MonitorTest, ShowsAcceptedCommandsWithoutPasswordsOnlyToAdmins) {
   RespClient monitor = ConnectAfter(*this, "AUTH root\nMONITOR"), client = Connect();
   EXPECT_EQ(AskBrief(client, "AUTH shop till\nMONITOR\nSET a 1"), "OK, -NOPERM, -NOPERM");
   client.Ask("HELLO 2 AUTH default root\nCONFIG SET deadline 1m\nACL SETUSER x >secret");
-  EXPECT_EQ(MonitoredCommands(monitor, 3),
+  EXPECT_EQ(MonitoredCommands(monitor, 2),
             R"x(0 "AUTH" "(redacted)" "(redacted)", 0 "HELLO" "2" "AUTH" "(redacted)" )x"
-            R"x("(redacted)", 0 "ACL" "SETUSER" "(redacted)" "(redacted)")x");
+            R"x("(redacted)")x");
   client.Ask("MULTI\nGET x\nDISCARD\nMULTI\nSELECT 3\nGET b\nEXEC");
   client.AskWords({"ECHO", "\"\r\n\xff"});
   EXPECT_EQ(MonitoredCommands(monitor, 7),

@@ -243,10 +243,10 @@ TEST_F(ConfigTest, AUsersFileGrantsExactlyWhatItSays) {
 
 TEST_F(ConfigTest, NodesWithOnePasswordFileReportTheSameUsers) {
   const Settings settings = {.password_file = Write("password", "pw\n")};
-  service::Users first, second;
+  service::Users first(SystemClock()), second(SystemClock());
   first.Replace(server::LoadAccess(settings)->users);
   second.Replace(server::LoadAccess(settings)->users);
-  EXPECT_NE(first.Find("default")->password_hash, second.Find("default")->password_hash);
+  EXPECT_EQ(first.Find("default")->password_hash, second.Find("default")->password_hash);
   EXPECT_EQ(first.digest(), second.digest());
 }
 

@@ -66,6 +66,7 @@ std::map<std::string, std::pair<std::string, std::string>> FillAndListRequests(S
 SIM_TEST(InspectorAccessTest, EveryRouteNeedsItsRightAndWritesNothing) {
   const auto requests = FillAndListRequests(*this);
   AddInspectorUsers(*this);
+  Pass(10);  // The server stores the users.
   InspectorClient get(*this);
   const std::uint64_t seqno = db().GetStats().last_seqno;
   for (const std::string_view name : inspector::RouteNames()) {
@@ -90,6 +91,23 @@ SIM_TEST(InspectorAccessTest, EveryRouteNeedsItsRightAndWritesNothing) {
     EXPECT_THAT(get(with_shard + "2", "root:pw"), StartsWith("400 "));
   }
   EXPECT_EQ(db().GetStats().last_seqno, seqno);
+}
+
+SIM_TEST(InspectorAccessTest, NoPageShowsTheHashOfAPassword) {
+  const std::string start = service::PasswordDigest("pw").value().substr(0, 8);
+  Ask("ACL SETUSER u >pw\nBEACH.FLUSH");
+  InspectorClient get(*this);
+  std::string pages;
+  for (const char* route : {"value?db=raw&key=%FF%FFno:users:u",
+                            "keys?db=raw&delimiter=", "search?db=raw&pattern=*users*"})
+    pages += get(route);
+  for (int number = 1; number < 10; ++number) {
+    const std::string table = "?number=" + std::to_string(number);
+    pages += get("entries" + table + "&block=0") + get("bytes" + table + "&part=0");
+  }
+  EXPECT_THAT(pages, Not(HasSubstr(start)));
+  EXPECT_THAT(pages, HasSubstr("the block has password hashes"));
+  EXPECT_THAT(pages, testing::ContainsRegex("(\\(hidden\\).*){4}"));
 }
 
 SIM_TEST(InspectorAccessTest, AUserBrowsesOnlyItsPrefixes) {

@@ -190,7 +190,7 @@ SIM_TEST(RedisAccessTest, ScriptsAndTransactionsObeyTheRules) {
   }
   EXPECT_EQ(Ask("SET a12 1"), "OK");
   EXPECT_EQ(client.Ask("KEYS *"), R"(["a1"])");
-  EXPECT_THAT(Ask("ACL LIST"), HasSubstr("user u on ~a? %W~log &news +@all -del -select"));
+  EXPECT_THAT(Ask("ACL LIST"), HasSubstr(" ~a? %W~log &news +@all -del -select"));
 }
 
 SIM_TEST(RedisAccessTest, OwnCommandsAndHttpOpenNoWayAroundTheRules) {
@@ -242,11 +242,13 @@ SIM_TEST(RedisAccessTest, AReloadRotatesPasswordsAndRevokesRights) {
   EXPECT_EQ(AskBrief(client, "PING\nAUTH u other"), "-NOAUTH, OK");
   reload(">other off");
   EXPECT_EQ(AskBrief(client, "PING"), "-NOAUTH");
-  for (const char* directives : {"", "user u on >pw", "requirepass root\nrename-command get ''"})
-    EXPECT_THAT(Reload(*this, directives).ToString(), HasSubstr("needs a restart"));
+  for (const char* directives : {"", "user u on >pw", "user default on nopass"})
+    EXPECT_THAT(Reload(*this, directives).ToString(), HasSubstr("cannot remove the login"));
+  EXPECT_THAT(Reload(*this, "requirepass root\nrename-command get ''").ToString(),
+              HasSubstr("needs a restart"));
 }
 
-SIM_TEST(RedisAccessTest, ARefusedChangeOfThePasswordIsNotRecorded) {
+SIM_TEST(RedisAccessTest, AChangeOfThePasswordIsNotRecorded) {
   service::Pipeline pipeline(0, service().memory);
   const std::vector<std::string_view> words = {"config", "set", "RequirePass", "secret"};
   pipeline.Add({.spec = service().commands.Find("config")}, words);
@@ -254,7 +256,7 @@ SIM_TEST(RedisAccessTest, ARefusedChangeOfThePasswordIsNotRecorded) {
   EXPECT_EQ(service().slow_log.Latest().front().args.back(), "(redacted)");
   RespClient monitor = ConnectAfter(*this, "MONITOR");
   const std::string replies = Ask("CONFIG SET requirepass secret\nPING");
-  EXPECT_THAT(replies, HasSubstr("SIGHUP"));
+  EXPECT_EQ(replies, "OK, PONG");
   EXPECT_THAT(replies + monitor.Read() + logged, Not(HasSubstr("secret")));
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/try.h"
 #include "replication/membership/lobby.h"
+#include "service/auth/user_control.h"
 #include "service/errors.h"
 
 namespace beachdb::cluster {
@@ -178,6 +179,7 @@ void RootLoop::Handle(NodeId from, const PeerMessage& message) {
 }
 
 void RootLoop::OnReport(NodeId from, const NodeReport& report) {
+  context_.service.user_control->OnReport(report);
   const RaftGroup& group = parts_->group;
   if (!group.leads()) return;
   if (report.applied_index != 0 && group.members().Find(from) == nullptr)

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "daemon/access/listeners.h"
 #include "service/auth/access_directives.h"
+#include "service/auth/user_control.h"
 #include "service/errors.h"
 
 namespace beachdb::server {
@@ -17,6 +18,18 @@ namespace {
 
 bool AdmitsStrangers(const service::Settings& settings, const Access& access) {
   return NeedsNoPassword(access) && !service::RequiresClientCertificates(settings);
+}
+
+// CheckExposure sees only the configured users, and a stored "default" may need no password.
+bool AdmitsStrangersByCommand(const service::Service& service) {
+  return service.users.WithoutPassword("") != nullptr &&
+         service.user_control->is_login_configured() &&
+         !service::RequiresClientCertificates(service.settings);
+}
+
+bool IsLocalPeer(std::string_view peer) {
+  const Result<net::Address> address = net::Address::Parse(peer, 0);
+  return address.ok() && address->IsLocal();
 }
 
 // The start scripts of several images of Redis turn such variables into a password.
@@ -68,13 +81,17 @@ Status CheckExposure(const service::Settings& settings, const Access& access) {
 }
 
 Status CheckPeerExposure(const service::Settings& settings, const Access& access) {
-  if (!access.peers.secret.empty() || access.peers.tls_server) return OkStatus();
   const auto is_open_admin = [](const service::User& user) {
     return user.is_anonymous() && user.admin;
   };
   if (AdmitsStrangers(settings, access) &&
       (access.users.empty() || std::ranges::any_of(access.users, is_open_admin)))
     return OkStatus();
+  return CheckPeersAreAuthenticated(access.peers);
+}
+
+Status CheckPeersAreAuthenticated(const cluster::PeerSecurity& peers) {
+  if (!peers.secret.empty() || peers.tls_server) return OkStatus();
   return service::InvalidArgument(
       "a cluster with a login needs peer-secret-file or peer-ca, because every local account could "
       "otherwise join through peer-port and read or change all data: create a secret with "
@@ -95,11 +112,18 @@ bool NeedsHttpToken(const service::Settings& settings) {
 }
 
 bool IsDeniedByProtectedMode(const service::Service& service, const net::Stream& stream) {
-  if (service.settings.access.protected_mode != true || service.settings.insecure != 0 ||
-      service.users.WithoutPassword("") == nullptr)
-    return false;
-  const Result<net::Address> peer = net::Address::Parse(stream.peer(), 0);
-  return !peer.ok() || !peer->IsLocal();
+  const std::optional<bool> mode = service.settings.access.protected_mode;
+  if (mode == false || service.settings.insecure != 0) return false;
+  return (mode == true ? service.users.WithoutPassword("") != nullptr
+                       : AdmitsStrangersByCommand(service)) &&
+         !IsLocalPeer(stream.peer());
+}
+
+bool IsDeniedOnHttp(const service::Service& service, std::string_view peer) {
+  const service::AccessSettings& given = service.settings.access;
+  const bool is_wanted =
+      service.settings.insecure != 0 || (given.protected_mode == false && given.is_http_port_given);
+  return !is_wanted && AdmitsStrangersByCommand(service) && !IsLocalPeer(peer);
 }
 
 }  // namespace beachdb::server

@@ -4,7 +4,8 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "daemon/server.h"
+#include "daemon/access/access.h"
+#include "net/network.h"
 #include "service/service.h"
 
 namespace beachdb::server {
@@ -21,6 +22,8 @@ bool NeedsNoPassword(const Access& access);
 Status CheckExposure(const service::Settings& settings, const Access& access);
 // Returns an error if anybody could join the cluster, although not everybody is an admin.
 Status CheckPeerExposure(const service::Settings& settings, const Access& access);
+// Returns that same error unless the nodes have a secret or certificates.
+Status CheckPeersAreAuthenticated(const cluster::PeerSecurity& peers);
 // Returns whether the HTTP port must stay closed, because protected-mode concerns only Redis's
 // port.
 bool KeepsHttpClosed(const service::Settings& settings, const Access& access);
@@ -29,5 +32,8 @@ bool KeepsHttpClosed(const service::Settings& settings, const Access& access);
 bool NeedsHttpToken(const service::Settings& settings);
 // Returns whether protected mode refuses this TCP connection.
 bool IsDeniedByProtectedMode(const service::Service& service, const net::Stream& stream);
+// Returns whether the HTTP port must refuse a client without a login at this address, because a
+// command has removed the password that allowed the port to be open.
+bool IsDeniedOnHttp(const service::Service& service, std::string_view peer);
 
 }  // namespace beachdb::server

@@ -1,6 +1,7 @@
 #include "daemon/access/load_access.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "protocol/words.h"
 #include "service/auth/access_directives.h"
 #include "service/auth/access_settings.h"
+#include "service/auth/user_control.h"
 #include "service/auth/users.h"
 #include "service/errors.h"
 
@@ -45,7 +47,7 @@ Status SetUserField(service::User& user, std::string_view name, const toml::node
 
 // Returns the users of the TOML file that the option users-file names. Errors name the file and the
 // line.
-Result<std::vector<service::User>> ReadUsers(const std::string& path) {
+Result<std::vector<service::User>> ReadUsersFile(const std::string& path) {
   ASSIGN_OR_RETURN(const toml::table table, ReadToml(path));
   std::vector<service::User> users;
   for (const auto& [key, node] : table) {
@@ -70,8 +72,7 @@ Result<std::vector<service::User>> ReadUsers(const std::string& path) {
 // Returns the users of Redis's directives `user` or `aclfile`. Errors name the file and the line.
 Result<std::vector<service::User>> ReadRedisUsers(const service::AccessSettings& settings) {
   constexpr std::uint64_t kAclFileBytesMax = 1u << 20;
-  using enum service::FirstChannels;
-  const auto channels = settings.Get("acl-pubsub-default") == "allchannels" ? kAll : kNone;
+  const service::FirstChannels channels = FirstChannelsOf(settings);
   std::vector<service::User> users;
   for (const std::vector<std::string>& words : settings.users) {
     ASSIGN_OR_RETURN(users.emplace_back(), service::ParseAclUser(words, channels));
@@ -85,16 +86,15 @@ Result<std::vector<service::User>> ReadRedisUsers(const service::AccessSettings&
   return service::ParseAclFile(*text, channels).WithContext(path + ":");
 }
 
-Result<std::string> HashOfPasswordFile(const std::string& path, service::Users* current) {
+Result<std::string> HashOfPasswordFile(const std::string& path, Access& access) {
   ASSIGN_OR_RETURN(const std::string password, service::ReadPasswordFile(PosixFileSystem(), path));
-  const service::UserRef same = current != nullptr ? current->Verify("default", password) : nullptr;
-  if (same != nullptr && !same->password_hash.empty()) return same->password_hash;
-  return service::HashPassword(password);
+  ASSIGN_OR_RETURN(access.digest_of_password_file, service::PasswordDigest(password));
+  return service::HashFilePassword(password);
 }
 
-// Adds the user "default" to `users` if password-hash or password-file is set.
-Status AddDefaultUser(const Settings& settings, service::Users* current,
-                      std::vector<service::User>& users) {
+// Adds the user "default" if password-hash or password-file is set.
+Status AddDefaultUser(const Settings& settings, Access& access) {
+  std::vector<service::User>& users = access.users;
   const bool has_file = !settings.password_file.empty();
   if (!has_file && settings.password_hash.empty()) return OkStatus();
   const auto conflict = [has_file](const std::string& other) {
@@ -107,7 +107,7 @@ Status AddDefaultUser(const Settings& settings, service::Users* current,
   std::string hash = settings.password_hash;
   if (has_file) {
     ASSIGN_OR_RETURN(
-        hash, HashOfPasswordFile(settings.password_file, current).WithContext("password-file: "));
+        hash, HashOfPasswordFile(settings.password_file, access).WithContext("password-file: "));
   }
   RETURN_IF_ERROR(service::CheckPasswordHash(hash));
   if (std::any_of(users.begin(), users.end(),
@@ -115,10 +115,6 @@ Status AddDefaultUser(const Settings& settings, service::Users* current,
     return conflict(settings.users_file.empty() ? "an ACL rule" : settings.users_file);
   users.push_back({.name = "default", .password_hash = hash, .admin = true});
   return OkStatus();
-}
-
-bool CertificatesNameUsers(const Settings& settings) {
-  return settings.access.Get("tls-auth-clients-user") == "cn";
 }
 
 // Adds the user "default" as Redis defines it, unless it is already defined.
@@ -136,12 +132,14 @@ Status AddRedisDefaultUser(const Settings& settings, Access& access) {
         "requirepass differs from the definition of the user 'default': remove one of them");
   }
   if (!password.empty()) {
+    access.outside_acl_file.insert("default");
     access.users.push_back({.name = "default",
                             .admin = true,
                             .accepts_certificate = CertificatesNameUsers(settings),
                             .password_digests = {digest}});
   } else if (settings.users_file.empty() && !access.users.empty()) {
     access.users.push_back({.name = "default", .admin = true, .accepts_any_password = true});
+    access.is_default_implicit = true;
     access.warnings.emplace_back(
         "the ACL rules do not define the user 'default', so a client that does not log in may do "
         "everything: add 'user default off'");
@@ -174,10 +172,11 @@ void WarnOfMissingKeys(const service::User& user, std::vector<std::string>& warn
       user.name));
 }
 
-Status LoadUsers(const Settings& settings, service::Users* current, Access& access) {
+Status LoadConfiguredUsers(const Settings& settings, Access& access) {
   if (!settings.users_file.empty()) {
-    ASSIGN_OR_RETURN(access.users, ReadUsers(settings.users_file));
+    ASSIGN_OR_RETURN(access.users, ReadUsersFile(settings.users_file));
     WarnOfStars(settings.users_file, access);
+    for (const service::User& user : access.users) access.outside_acl_file.insert(user.name);
   }
   ASSIGN_OR_RETURN(std::vector<service::User> of_redis, ReadRedisUsers(settings.access));
   for (service::User& user : of_redis) {
@@ -187,7 +186,9 @@ Status LoadUsers(const Settings& settings, service::Users* current, Access& acce
     WarnOfMissingKeys(user, access.warnings);
     access.users.push_back(std::move(user));
   }
-  RETURN_IF_ERROR(AddDefaultUser(settings, current, access.users));
+  RETURN_IF_ERROR(AddDefaultUser(settings, access));
+  if (!(settings.password_file + settings.password_hash).empty())
+    access.outside_acl_file.insert("default");
   // Unlike with tls-client-ca, a certificate from Redis's CA is by default no login for any user.
   if (!settings.tls_client_ca.empty() &&
       settings.tls_client_ca == settings.access.Get("tls-ca-cert-file")) {
@@ -244,9 +245,19 @@ Status CheckDisabledCommands(const Settings& settings) {
 
 }  // namespace
 
-Result<Access> LoadAccess(const Settings& settings, service::Users* current) {
+service::FirstChannels FirstChannelsOf(const service::AccessSettings& settings) {
+  using enum service::FirstChannels;
+  return settings.Get("acl-pubsub-default") == "allchannels" ? kAll : kNone;
+}
+
+bool CertificatesNameUsers(const Settings& settings) {
+  return settings.access.Get("tls-auth-clients-user") == "cn";
+}
+
+Result<Access> LoadAccess(const Settings& settings) {
   Access access;
-  RETURN_IF_ERROR(LoadUsers(settings, current, access));
+  RETURN_IF_ERROR(LoadConfiguredUsers(settings, access));
+  access.source = std::make_shared<Settings>(settings);
   RETURN_IF_ERROR(LoadTls(settings, access));
   RETURN_IF_ERROR(CheckDisabledCommands(settings));
   if (!settings.sentinel_password_hash.empty()) {
@@ -275,12 +286,15 @@ Result<Access> LoadAccess(const Settings& settings, service::Users* current) {
 
 Status CheckAccessChange(const service::Service& service, const Settings& next,
                          const Access& access) {
-  // A file can be empty by accident, and every connected client would then become an admin.
-  if (access.users.empty() &&
-      (service.users.WithoutPassword("") == nullptr || service.users.Find("default") != nullptr))
-    return InvalidArgument("removing all passwords and users needs a restart");
-  if (NeedsNoPassword(access) && service.users.WithoutPassword("") == nullptr)
-    return InvalidArgument("removing the password of the user 'default' needs a restart");
+  // A file can be empty or incomplete by accident while it is being written.
+  const bool defines_open_default =
+      std::ranges::any_of(access.users, &service::User::is_anonymous) &&
+      !access.is_default_implicit;
+  if (NeedsNoPassword(access) && service.users.WithoutPassword("") == nullptr &&
+      (defines_open_default || service.user_control->is_login_configured())) {
+    return InvalidArgument(
+        R"(a reload cannot remove the login: run CONFIG SET requirepass "" first)");
+  }
   const service::AccessSettings& now = service.settings.access;
   if (next.access.protected_mode != now.protected_mode ||
       next.access.socket_mode != now.socket_mode ||

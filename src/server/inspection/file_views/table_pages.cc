@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "file_views/json_page.h"
+#include "file_views/shown_value.h"
 #include "file_views/table_life.h"
 #include "format/dump_line.h"
 #include "format/file_header.h"
@@ -243,13 +244,27 @@ class BlockPage {
   std::map<std::uint64_t, Block> blocks_;
 };
 
+Result<bool> HasEntryOfUser(File& file, const TablePart& part) {
+  TableDumpOptions options = OptionsForPart(part);
+  options.entries = true;
+  bool has_user = false;
+  RETURN_IF_ERROR(DumpTable(file, options, [&](const DumpLine& line) {
+    has_user =
+        has_user || (FieldOf(line, "seqno") != nullptr && IsHiddenRecord(TextOf(line, "key")));
+  }));
+  return has_user;
+}
+
 std::string EntryJson(const DumpLine& line) {
   const bool is_range = FieldOf(line, "begin") != nullptr;
   const DumpLine::Value* value = FieldOf(line, is_range ? "end" : "value");
+  const auto shown = [&] {
+    return JsonText(CutBytes(ShownValue(TextOf(line, "key"), value->bytes), kValueBytesShown));
+  };
   JsonObject json;
   json.Add("kind", line.label())
       .Add("key", TextOf(line, is_range ? "begin" : "key"))
-      .Raw("value", value != nullptr ? JsonText(CutBytes(value->bytes, kValueBytesShown)) : "null");
+      .Raw("value", value != nullptr ? shown() : "null");
   // A reference has no value, but states the size of the one that it stands for.
   if (FieldOf(line, "value_bytes") == nullptr)
     json.Add("value_bytes", value != nullptr ? value->bytes.size() : 0);
@@ -307,6 +322,11 @@ Result<std::string> TableBytesJson(File& file, std::string_view part, PageRange 
   TableDumpOptions options = OptionsForPart(parsed);
   options.hex = parsed;
   PageWindow window(range);
+  if (parsed.kind == TablePart::Kind::kData) {
+    ASSIGN_OR_RETURN(const bool has_user, HasEntryOfUser(file, parsed));
+    if (has_user)
+      return window.Reply("lines", "the block has password hashes: read it with sst_dump");
+  }
   std::string_view section = "stored";
   std::optional<std::uint64_t> begin;             // the offset of the part
   std::map<std::uint64_t, std::string> problems;  // by offset

@@ -30,6 +30,8 @@
 
 namespace beachdb::server {
 
+inline constexpr std::size_t kHttpTokenDigits = 32;
+
 class HttpServer {
  public:
   HttpServer(HttpSite& site, net::Network& network)

@@ -10,6 +10,7 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "file_views/json_page.h"
+#include "file_views/shown_value.h"
 #include "inspector/key_scanner.h"
 #include "inspector/scan_budget.h"
 #include "inspector/views.h"
@@ -40,9 +41,10 @@ Result<std::string> KeyItemJson(const Db& db, KeyScanner& keys) {
     if (at.value().empty())
       db.LookupMany({&lookup, 1}, {.snapshot = &keys.records().snapshot(), .fill_cache = false});
     RETURN_IF_ERROR(lookup.status);
-    const types::Record stored{.key = keys.key(),
-                               .value = lookup.value ? lookup.value->view() : at.value(),
-                               .is_metadata = metadata.has_value()};
+    const types::Record stored{
+        .key = keys.key(),
+        .value = ShownValue(at.key(), lookup.value ? lookup.value->view() : at.value()),
+        .is_metadata = metadata.has_value()};
     ASSIGN_OR_RETURN(const types::String string, types::String::Open(keys.records(), stored));
     std::string buffer;
     // CutBytes looks at the byte after the preview.

@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "beachdb/result.h"
 #include "file_views/json_page.h"
+#include "file_views/shown_value.h"
 #include "inspector/views.h"
 #include "search/catalog.h"
 #include "search/index_keys.h"
@@ -362,7 +363,7 @@ Reply ValueView(const Call& call) {
   call.db().LookupMany({&lookup, 1}, {.snapshot = &records.snapshot()});
   RETURN_IF_ERROR(lookup.status);
   if (!lookup.value) return server::HttpError(404, "no such key");
-  const std::string_view value = lookup.value->view();
+  const std::string_view value = ShownValue(key.stored, lookup.value->view());
   JsonObject json;
   json.Add("key", key.name).Raw("expires_at_ms", TimeOrNull(lookup.expires_at_ms));
   const types::Record stored{key.stored, value, lookup.expires_at_ms,

@@ -14,6 +14,7 @@
 #include "commands/table.h"
 #include "reports/metric_export.h"
 #include "service/auth/access_directives.h"
+#include "service/auth/user_control.h"
 #include "service/call.h"
 #include "service/directives/directive_values.h"
 #include "service/errors.h"
@@ -271,6 +272,7 @@ Status Config(Call& call) {
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "help") return ReplyHelp(call);
   if (subcommand == "get") return ConfigGet(call);
+  if (UserChangeOf(*call.command.spec, call.args)) return RunUserChange(call);
   if (subcommand == "set") {
     constexpr std::size_t kPairsMax = 32;
     if (call.args.size() % 2 != 0) return SyntaxError();

@@ -1,5 +1,5 @@
-// Implements BEACH.SHARED, with which the nodes copy the state that all shards share, and store
-// their flags.
+// Implements BEACH.SHARED and BEACH.USERS, with which the nodes copy the state that all shards
+// share, store their flags, and store and read the users.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "commands/table.h"
 #include "server_base/codec.h"
+#include "service/auth/user_records.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/sharded/shared_state.h"
@@ -22,6 +23,12 @@ Status CopySharedState(Call& call) {
     ASSIGN_OR_RETURN(const bool is_stored, UpdateStoredOptions(call, *updates));
     return call.ReplyInteger(is_stored ? 1 : 0);
   }
+  if (call.Is(1, "users")) {
+    const auto update = cluster::Decode<UserUpdate>(call.args[2]);
+    if (!update) return SyntaxError();
+    ASSIGN_OR_RETURN(const bool is_stored, UpdateStoredUsers(call, *update));
+    return call.ReplyInteger(is_stored ? 1 : 0);
+  }
   if (call.Is(1, "import")) {
     ASSIGN_OR_RETURN(const std::uint64_t newer, ImportSharedState(call, call.args[2]));
     return call.ReplyInteger(static_cast<std::int64_t>(newer));
@@ -33,6 +40,13 @@ Status CopySharedState(Call& call) {
   return Call::Replied(call.reply.Bytes(copy));
 }
 
+Status ReplyStoredUsers(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t known, call.Integer(1));
+  ASSIGN_OR_RETURN(const StoredUsers stored,
+                   ReadStoredUsers(*call.db(), static_cast<std::uint64_t>(known)));
+  return Call::Replied(call.reply.Bytes(cluster::Encode(stored)));
+}
+
 }  // namespace
 
 std::span<const CommandRow> SharedStateCommands() {
@@ -42,11 +56,20 @@ std::span<const CommandRow> SharedStateCommands() {
         .route = Route::kWrite,
         .run = CopySharedState,
         .flags = kAdmin | kServerOnly | kNotInScripts},
-       {.syntax = "EXPORT revision|IMPORT copy|OPTIONS updates",
-        .summary = "Copies the functions and the stored options between shards, and stores changed "
-                   "flags. Only the server runs it.",
+       {.syntax = "EXPORT revision|IMPORT copy|OPTIONS updates|USERS update",
+        .summary = "Copies the functions, the users and the stored options between shards, and "
+                   "stores changed flags and users. Only the server runs it.",
         .cost = "O(n) for n bytes in all libraries",
         .flags = kDocWrites}},
+      {{.name = "beach.users",
+        .arity = 2,
+        .route = Route::kScan,
+        .run = ReplyStoredUsers,
+        .flags = kAdmin | kServerOnly | kNotInScripts},
+       {.syntax = "revision",
+        .summary = "Returns a shard's copy of the users, unless it has this revision. Only the "
+                   "server runs it.",
+        .cost = "O(u) for u users"}},
   };
   return kCommands;
 }

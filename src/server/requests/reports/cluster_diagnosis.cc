@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/strings.h"
+#include "service/auth/user_control.h"
 #include "service/flag_rules.h"
 
 namespace beachdb::service {
@@ -220,10 +221,17 @@ class ClusterDiagnoser {
     const std::string digests = Disagreement(
         [](const cluster::NodeReport& report) { return IdText(report.config_digest); });
     if (!digests.empty()) {
-      Add("The members have different users or request limits{} (config digest {}), so a request "
-          "may be treated differently after a failover. Give all nodes the same users-file, "
-          "password-hash and limits, and reload them with SIGHUP.",
-          status_.version == cluster::kReceiptsVersion ? ", or different job-queues" : "", digests);
+      Add("The members have different {} (config digest {}), so a request may be treated "
+          "differently after a failover. Give all nodes the same configuration, and reload them "
+          "with SIGHUP.",
+          status_.version < cluster::kStoredUsersVersion
+              ? "users or request limits, or different job-queues"
+              : "request limits",
+          digests);
+    }
+    for (const MemberStatus& member : status_.members) {
+      if (member.live && member.report && !UserConflictsIn(*member.report).empty())
+        Add("{}", DescribeUserConflicts(Subject(member), UserConflictsIn(*member.report)));
     }
   }
 

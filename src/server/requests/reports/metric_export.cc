@@ -17,6 +17,7 @@
 #include "server_base/cluster_control.h"
 #include "server_base/shard_status.h"
 #include "service/auth/access_directives.h"
+#include "service/auth/user_control.h"
 #include "service/eviction/bounded_cache.h"
 #include "service/eviction/cache_shares.h"
 #include "service/flag_rules.h"
@@ -552,6 +553,8 @@ NodeMessages DiagnoseNode(const Service& service, const Stats& stats) {
     for (std::string& problem : diagnosis.problems) add(std::move(problem), !diagnosis.healthy);
   } else {
     if (const auto spared = ReportSparedData(service)) add(spared->text, spared->is_problem);
+    if (const std::string names = service.user_control->conflicts(); !names.empty())
+      add(DescribeUserConflicts("This server", names), /*is_problem=*/true);
     // A value that only CONFIG SET has given is no problem. StatusJson lists it elsewhere.
     const OptionMap flags = shard.stored_options.flags();
     OptionMap stored = StoredOptionsOfNode(service);

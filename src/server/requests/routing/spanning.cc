@@ -56,8 +56,12 @@ constexpr SpanningRule kSpanningRules[] = {
 
 Result<std::unique_ptr<SpanningCommand>> NewSpanningCommand(const SpanningContext& context) {
   const Command& command = CommandOf(context);
-  // A reload of the users may have logged the client out since its request arrived.
-  RETURN_IF_ERROR(CheckCommandRight(context.pipeline.client.login.user.get(), *command.spec));
+  // The users may have changed since the request arrived.
+  Login login = context.pipeline.client.login;
+  login.Refresh(context.service.users);
+  RETURN_IF_ERROR(CheckCommandRight(login.user.get(), *command.spec));
+  RETURN_IF_ERROR(
+      CheckRules(login.user.get(), *command.spec, ArgumentsOf(context), KeyForm::kAsStored));
   const auto* const rule =
       std::ranges::find(kSpanningRules, command.spec->name, &SpanningRule::name);
   // The only other command with this placement is BEACH.PAGE.

@@ -265,7 +265,9 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   over_budget_ = reply_memory_refused_ = needs_disk_ = blocked_ = false;
   const bool is_short = needs_ == WorkClass::kShort && StartsAsShortWork(pipeline.route);
   command_work_end_ = work_ + (is_short ? kShortCommandWork : LongCommandWork(service_.settings));
-  if (pipeline.client.login.Refresh(service_.users)) pipeline.client.rights_changed = true;
+  // A command that has changed its own user must still get its reply.
+  if (pipeline.evaluation.user_request == nullptr && pipeline.client.login.Refresh(service_.users))
+    pipeline.client.rights_changed = true;
 
   const std::shared_ptr<Suspension> resumed = std::move(pipeline.evaluation.suspension);
   const std::size_t begin = resumed != nullptr ? resumed->reply_begin : out.size();

@@ -81,6 +81,7 @@ struct PolledKeyCounts;
 struct Shard;
 struct Suspension;
 class Tracker;
+class UserRequest;
 struct Watch;
 
 struct Command {
@@ -269,6 +270,7 @@ class Pipeline {
     bool awaits_time() const { return awaited_time_ms != 0 || postponed_until != 0; }
     std::uint64_t awaited_save = 0;  // SAVE waits for this save, unless it is 0 (see saves.h).
     std::shared_ptr<cluster::ClientRound> client_round;  // is set while CLIENT awaits other nodes
+    std::shared_ptr<UserRequest> user_request;  // the change of users that the command waits for
     // The read that the command has just missed on the sequencer, and the number of its misses.
     std::unique_ptr<ColdRead> cold_read;
     std::uint8_t cold_tries = 0;

@@ -99,7 +99,7 @@ void Service::WakeObservers() const {
 }
 
 bool Service::ready() const {
-  if (stopping) return false;
+  if (stopping || !users.are_current()) return false;
   const std::shared_ptr<const ShardView> view = shard_view();
   return view == nullptr ? shard().ready() : view->is_ready;
 }

@@ -45,6 +45,7 @@ class Monitors;
 class RouterFactory;
 class Saves;
 class Tracking;
+class UserControl;
 
 std::string_view Version();
 // The Redis version that the server reports. Some clients refuse client-side caching unless
@@ -146,7 +147,8 @@ struct Service {
   // thread uses the service.
   cluster::ClusterControl* cluster = nullptr;
   cluster::ShardingControl* sharding = nullptr;  // It is null and set like `cluster`.
-  RouterFactory* routers = nullptr;  // It is set like `cluster`, and used once is_sharded().
+  RouterFactory* routers = nullptr;     // It is set like `cluster`, and used once is_sharded().
+  UserControl* user_control = nullptr;  // It is set like `cluster`, also on a standalone server.
   std::function<void(std::string_view)> on_hazard;  // is set like `cluster`, and only by tests
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
@@ -158,7 +160,7 @@ struct Service {
   LoadProgress load;
   Metrics metrics{commands};
   Budget memory{settings.client_memory};
-  Users users;
+  Users users{clock};
   AclLog acl_log;
   Clients clients;
   // The number of this server's own clients that are paused, or are blocked here or on a leader.

@@ -80,7 +80,11 @@ Status FillPipeline(const service::Service& service, service::Pipeline& pipeline
   // This node checks the rights again, against its own users.
   service::Login& login = pipeline.client.login;
   login.generation = service.users.generation();
-  if (forward.by_password) login.user = service.users.Find(forward.user);
+  login.is_provisional = false;
+  if (forward.by_password) login.user = service.users.FindEvenIfDisabled(forward.user);
+  // Only a command that turns a user off leaves its clients logged in, and it needs stored users.
+  if (login.user != nullptr && !login.user->is_enabled && service.users.revision().number == 0)
+    login.user = nullptr;
   login.by_password = login.user != nullptr;
   if (!forward.by_password) login.certified_name = forward.user;
   if (login.user == nullptr) login.user = service.users.WithoutPassword(login.certified_name);

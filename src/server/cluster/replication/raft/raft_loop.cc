@@ -14,16 +14,18 @@
 #include "base/try.h"
 #include "replication/shards/replica_pools.h"
 #include "server_base/codec.h"
+#include "service/auth/user_control.h"
 #include "service/notify/tracking.h"
 
 namespace beachdb::cluster {
 namespace {
 
-// Hashes the options on which all members must agree. Only release 0.5.0 includes job-queues.
+// Hashes the options on which all members must agree. Only release 0.5.0 includes the users and
+// job-queues.
 std::uint64_t ConfigDigestOf(const service::Service& service, std::uint32_t cluster_version) {
-  std::string options =
-      Encode(service.users.digest(), std::uint64_t{service.settings.max_value_size},
-             std::uint64_t{service.settings.max_request_size});
+  std::string options = Encode(cluster_version < kStoredUsersVersion ? service.users.digest() : 0,
+                               std::uint64_t{service.settings.max_value_size},
+                               std::uint64_t{service.settings.max_request_size});
   if (service.jobs.options.selects_keys() && cluster_version == kReceiptsVersion) {
     const auto jobs = service.jobs.options.Get();
     options += Encode(jobs->queues.patterns(), jobs->hold_seconds, jobs->trusts_close);
@@ -38,6 +40,7 @@ std::vector<ReportedOption> ReportedFlagsOf(const service::Shard& shard) {
   if (shard.number == kRootShard && shard.archive != nullptr) {
     for (std::string& claim : shard.archive->claims()) flags.push_back({std::move(claim), ""});
   }
+  if (shard.number == kRootShard) service::AddUsersToReport(*shard.service.user_control, flags);
   return flags;
 }
 
@@ -376,6 +379,11 @@ void RaftLoop::PublishStatus() {
   status.log_last_index = group.log().last_index();
   status.log_bytes = group.log().BytesAfter(group.log().base().index);
   status.members = peers_.StatusOf(group.members());
+  const std::shared_ptr<const ClusterStatus> before = context_.shared.serving.status.Get();
+  const bool has_lost_member = std::ranges::any_of(before->members, [&](const MemberStatus& old) {
+    return group.members().Find(old.member.id) == nullptr;
+  });
+  status.member_left_at = has_lost_member ? context_.Now() : before->member_left_at;
   time_.Describe(status);
   status.durable_replicas = group.members().majority() - 1;
   status.counters = group.counters();

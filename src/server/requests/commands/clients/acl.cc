@@ -1,5 +1,5 @@
-// Implements the reading subcommands of ACL. They describe the users file in the notation of Redis,
-// and never show a password hash.
+// Implements ACL. It describes all users in the notation of Redis, and shows only the hashes that
+// this notation has, which are those of SHA-256.
 #include <algorithm>
 #include <deque>
 #include <string>
@@ -14,7 +14,10 @@
 #include "commands/command.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
+#include "service/auth/login.h"
+#include "service/auth/user_control.h"
 #include "service/call.h"
+#include "service/command_docs.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
@@ -84,27 +87,62 @@ Status AclList(Call& call) {
   call.reply.Array(users.size());
   for (const UserRef& user : users) {
     const ShownRules rules(*user);
+    std::string passwords = NeedsNoLogin(call, user) ? " nopass" : "";
+    for (const std::string& digest : user->password_digests) passwords += " #" + digest;
     call.reply.Bytes(fmt::format(
-        "user {} {}{} {}{} {}", AclWord(user->name, ""), user->is_enabled ? "on" : "off",
-        NeedsNoLogin(call, user) ? " nopass" : "", rules.keys.empty() ? "" : rules.keys + " ",
+        "user {} {}{} {}{} {}", AclWord(user->name, ""), user->is_enabled ? "on" : "off", passwords,
+        rules.keys.empty() ? "" : rules.keys + " ",
         rules.channels.empty() ? "resetchannels" : rules.channels, rules.commands));
   }
   return OkStatus();
 }
 
+// Returns the user that argument 2 names, or nullptr.
+UserRef NamedUser(const Call& call) {
+  const Users& users = call.service.users;
+  for (UserRef user : {users.FindEvenIfDisabled(call.args[2]), users.WithoutPassword("")}) {
+    if (user != nullptr && user->name == call.args[2]) return user;
+  }
+  return nullptr;
+}
+
 Status AclGetUser(Call& call) {
-  const std::vector<UserRef> users = call.service.users.All();
-  const auto user = std::find_if(users.begin(), users.end(), [&call](const UserRef& candidate) {
-    return candidate->name == call.args[2];
-  });
-  if (user == users.end()) return Call::Replied(call.reply.Null());
-  const bool is_open = NeedsNoLogin(call, *user);
-  call.reply.Map(6).Bytes("flags").Set(is_open ? 2 : 1).Bytes((*user)->is_enabled ? "on" : "off");
+  const UserRef user = NamedUser(call);
+  if (user == nullptr) return Call::Replied(call.reply.Null());
+  const bool is_open = NeedsNoLogin(call, user);
+  call.reply.Map(6).Bytes("flags").Set(is_open ? 2 : 1).Bytes(user->is_enabled ? "on" : "off");
   if (is_open) call.reply.Bytes("nopass");
-  const ShownRules rules(**user);
-  call.reply.Bytes("passwords").Array(0).Bytes("commands").Bytes(rules.commands);
+  const ShownRules rules(*user);
+  call.reply.Bytes("passwords").Array(user->password_digests.size());
+  for (const std::string& digest : user->password_digests) call.reply.Bytes(digest);
+  call.reply.Bytes("commands").Bytes(rules.commands);
   call.reply.Bytes("keys").Bytes(rules.keys).Bytes("channels").Bytes(rules.channels);
   return Call::Replied(call.reply.Bytes("selectors").Array(0));
+}
+
+Status CheckRightsOf(const User& user, const CommandSpec& spec, Arguments args) {
+  RETURN_IF_ERROR(CheckCommandRight(&user, spec));
+  RETURN_IF_ERROR(CheckRules(&user, spec, args, KeyForm::kAsSent));
+  const SubcommandDoc* const subcommand = args.size() > 1 ? FindSubcommand(spec, args[1]) : nullptr;
+  if (subcommand != nullptr && (subcommand->flags & kDocAdmin) != 0)
+    RETURN_IF_ERROR(CheckAdminSubcommand(user, spec, subcommand->name));
+  const KeyIndexes keys = spec.KeysOf(args);
+  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i))
+    RETURN_IF_ERROR(CheckKeyRight(user, spec, i, args[i]));
+  return OkStatus();
+}
+
+Status AclDryRun(Call& call) {
+  constexpr std::string_view kRefusalCode = "NOPERM ";
+  const UserRef user = NamedUser(call);
+  if (user == nullptr) return InvalidArgument("User '" + EscapeBytes(call.args[2]) + "' not found");
+  const Arguments args = call.args.subspan(3);
+  const CommandSpec* const spec = FindEnabledCommand(call.service, args[0]);
+  if (spec == nullptr) return InvalidArgument("Command '" + EscapeBytes(args[0]) + "' not found");
+  RETURN_IF_ERROR(spec->CheckArity(args));
+  const Status allowed = CheckRightsOf(*user, *spec, args);
+  if (allowed.ok()) return call.ReplyOk();
+  return Call::Replied(call.reply.Bytes(allowed.error().message().substr(kRefusalCode.size())));
 }
 
 Status AclCategories(Call& call) {
@@ -174,12 +212,9 @@ Status AclShowLog(Call& call) {
 }
 
 Status Acl(Call& call) {
-  if (call.Is(1, "setuser") || call.Is(1, "deluser") || call.Is(1, "load") || call.Is(1, "save")) {
-    return InvalidArgument(
-        "ACL cannot change users: define them and their rights in the users file (option "
-        "users-file), the aclfile or the user lines of redis.conf, and reload it with SIGHUP");
-  }
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (UserChangeOf(*call.command.spec, call.args)) return RunUserChange(call);
+  if (subcommand == "dryrun") return AclDryRun(call);
   if (subcommand == "list") return AclList(call);
   if (subcommand == "users") return AclUsers(call);
   if (subcommand == "getuser") return AclGetUser(call);
@@ -191,7 +226,7 @@ Status Acl(Call& call) {
 
 }  // namespace
 
-// Each node has its own users file and its own log, so the client's node answers.
+// Each node has a copy of the users, and its own log and files, so the client's node answers.
 std::span<const CommandRow> AclCommands() {
   static constexpr CommandRow kCommands[] = {
       {{.name = "acl",
@@ -200,8 +235,7 @@ std::span<const CommandRow> AclCommands() {
         .run = Acl,
         .flags = kInMulti | kThisNode | kNotInScripts},
        {.syntax = "subcommand [argument ...]",
-        .summary = "Describes the users and their refused commands. Only the users file can change "
-                   "a user.",
+        .summary = "Describes and changes the users, and lists their refused commands.",
         .cost = "O(1)"}},
   };
   return kCommands;

@@ -21,7 +21,7 @@ constexpr std::string_view kOwnCommandPrefix = "beach.";
 
 // The commands and categories of Redis 8 and Valkey 9 that beachd may lack.
 constexpr std::string_view kAbsentCommands =
-    "acl|deluser acl|dryrun acl|load acl|save acl|setuser arcount ardel ardelrange arget "
+    "arcount ardel ardelrange arget "
     "argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan "
     "arseek arset client|import-source clusterscan cluster|addslots "
     "cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations "

@@ -22,13 +22,32 @@ Status CheckAclPattern(std::string_view glob) {
   return InvalidArgument("expected a pattern without spaces after the sign, as in ~cart:*");
 }
 
+// Returns whether the rule changes how the user logs in, and not what it may do.
+bool ConcernsLogin(std::string_view rule) {
+  const std::string word = protocol::Lower(rule);
+  return word.find_first_of("><#!") == 0 || word == "on" || word == "off" || word == "nopass" ||
+         word == "resetpass";
+}
+
 class AclUserBuilder {
  public:
   explicit AclUserBuilder(FirstChannels channels) {
     if (channels == FirstChannels::kAll) rules_.channels = {"*"};
   }
 
+  // Continues the definition of an existing user.
+  static AclUserBuilder From(const User& user) {
+    AclUserBuilder builder(FirstChannels::kNone);
+    builder.user_ = user;
+    builder.keeps_rights_ = true;
+    return builder;
+  }
+
   Status Apply(std::string_view rule) {
+    if (keeps_rights_ && !ConcernsLogin(rule)) {
+      keeps_rights_ = false;
+      for (const std::string& present : RightsAsRules(user_)) RETURN_IF_ERROR(Apply(present));
+    }
     switch (rule.empty() ? ' ' : rule.front()) {
       case '>':
       case '<':
@@ -54,6 +73,10 @@ class AclUserBuilder {
 
   User Finish(const std::string& name) {
     user_.name = name;
+    if (keeps_rights_) return user_;
+    user_.reads = user_.writes = {};
+    user_.scripts = false;
+    user_.rules.reset();
     commands_.StoreIn(rules_);
     for (const auto& [glob, uses] : rules_.keys) {
       const bool is_prefix = glob.find_first_of("*?[\\") == glob.size() - 1 && glob.back() == '*';
@@ -81,6 +104,7 @@ class AclUserBuilder {
       user_.is_enabled = word == "on";
     } else if (word == "nopass" || word == "resetpass") {
       user_.accepts_any_password = word == "nopass";
+      user_.password_hash.clear();
       user_.password_digests.clear();
     } else if (word == "resetkeys") {
       rules_.keys.clear();
@@ -99,7 +123,11 @@ class AclUserBuilder {
                      sign == '>' || sign == '<' ? PasswordDigest(text) : std::string(text));
     if (digest.size() != 64 || digest.find_first_not_of("0123456789abcdef") != std::string::npos)
       return InvalidArgument("expected a SHA-256 hash of 64 hexadecimal digits in lower case");
-    const bool existed = std::erase(user_.password_digests, digest) > 0;
+    bool existed = std::erase(user_.password_digests, digest) > 0;
+    if (sign == '<' && IsHashOf(user_.password_hash, text)) {
+      user_.password_hash.clear();
+      existed = true;
+    }
     if (sign == '<' || sign == '!')
       return existed ? OkStatus() : InvalidArgument("the user has no such password to remove");
     user_.password_digests.push_back(digest);
@@ -138,22 +166,22 @@ class AclUserBuilder {
       return InvalidArgument(
           "the user already has all channels: put resetchannels before this pattern");
     }
-    rules_.channels.emplace_back(glob);
+    if (std::ranges::count(rules_.channels, glob) == 0) rules_.channels.emplace_back(glob);
     return OkStatus();
   }
 
   User user_{.is_enabled = false, .accepts_certificate = false};
   AclRules rules_;
   AllowedCommands commands_;
+  bool keeps_rights_ =
+      false;  // If true, user_ has its rights, and the two fields above are unused.
 };
 
-}  // namespace
-
-Result<User> ParseAclUser(std::span<const std::string> words, FirstChannels channels) {
+Result<User> ApplyAclRules(AclUserBuilder builder, std::span<const std::string> words,
+                           FirstChannels channels) {
   const std::string& name = words.front();
   if (name.empty() || name != EscapeBytes(name) || name.find_first_of(" >") != std::string::npos)
     return InvalidArgument("a user's name must be one printable word of at most 64 bytes");
-  AclUserBuilder builder(channels);
   for (std::size_t i = 1; i < words.size(); ++i) {
     if (protocol::Is(words[i], "reset")) {
       builder = AclUserBuilder(channels);
@@ -163,6 +191,106 @@ Result<User> ParseAclUser(std::span<const std::string> words, FirstChannels chan
         builder.Apply(words[i]).WithContext(fmt::format("rule {} of the user {}: ", i, name)));
   }
   return builder.Finish(name);
+}
+
+// Unlike redis.conf, an aclfile has no quoting.
+std::vector<std::string> SplitAclWords(const std::string& text) {
+  std::istringstream stream(text);
+  return {std::istream_iterator<std::string>(stream), {}};
+}
+
+// Removes each rule that is repeated later, so that changes cannot make the list grow for ever.
+std::string WithoutRepeatedRules(const std::string& rules) {
+  const std::vector<std::string> words = SplitAclWords(rules);
+  std::string text;
+  for (auto word = words.begin(); word != words.end(); ++word) {
+    if (std::find(word + 1, words.end(), *word) == words.end())
+      text += (text.empty() ? "" : " ") + *word;
+  }
+  return text;
+}
+
+}  // namespace
+
+Result<User> ParseAclUser(std::span<const std::string> words, FirstChannels channels) {
+  return ApplyAclRules(AclUserBuilder(channels), words, channels);
+}
+
+Result<User> ChangeAclUser(const User* user, std::span<const std::string> words,
+                           FirstChannels channels) {
+  ASSIGN_OR_RETURN(User changed, ApplyAclRules(user != nullptr ? AclUserBuilder::From(*user)
+                                                               : AclUserBuilder(channels),
+                                               words, channels));
+  if (changed.rules)
+    changed.rules->command_rules = WithoutRepeatedRules(changed.rules->command_rules);
+  return changed;
+}
+
+std::vector<std::string> RightsAsRules(const User& user) {
+  if (user.rules) return SplitAclWords(user.rules->ToString());
+  if (user.admin) return {"~*", "&*", "+@all"};
+  const auto pattern = [](std::string_view sign, const std::string& prefix) {
+    std::string rule(sign);
+    for (const char c : prefix) {
+      if (std::string_view("*?[]\\").find(c) != std::string_view::npos) rule += '\\';
+      rule += c;
+    }
+    return rule + "*";
+  };
+  const bool writes_all = std::ranges::count(user.writes, "") > 0;
+  std::vector<std::string> rules;
+  // A channel rule also allows publishing, so the prefixes for reading get none.
+  for (const std::string& prefix : writes_all ? std::vector<std::string>() : user.reads)
+    rules.push_back(pattern("%R~", prefix));
+  for (const std::string& prefix : writes_all ? std::vector<std::string>(1) : user.writes)
+    rules.insert(rules.end(), {pattern("~", prefix), pattern("&", prefix)});
+  rules.insert(rules.end(), {"+@all", "-@admin"});
+  if (!user.scripts) rules.emplace_back("-@scripting");
+  return rules;
+}
+
+std::string AclFileLine(const User& user) {
+  std::string line = fmt::format("user {} {}", user.name, user.is_enabled ? "on" : "off");
+  if (user.accepts_any_password) line += " nopass";
+  for (const std::string& digest : user.password_digests) line += " #" + digest;
+  return fmt::format("{} resetchannels {}\n", line, fmt::join(RightsAsRules(user), " "));
+}
+
+UserDefinition DefinitionOf(const User& user) {
+  UserDefinition definition{
+      user.name,          user.is_enabled,      user.accepts_certificate, user.accepts_any_password,
+      user.password_hash, user.password_digests};
+  std::ranges::sort(definition.password_digests);
+  if (user.rules) {
+    definition.rules = user.rules->ToString();
+  } else if (user.admin) {
+    definition.admin = true;
+  } else {
+    definition.scripts = user.scripts;
+    definition.reads = user.reads;
+    definition.writes = user.writes;
+  }
+  return definition;
+}
+
+Result<User> UserOf(const StoredUser& stored) {
+  const UserDefinition& definition = stored.definition;
+  User user{.name = definition.name,
+            .reads = definition.reads,
+            .writes = definition.writes,
+            .admin = definition.admin,
+            .scripts = definition.scripts};
+  if (!definition.rules.empty()) {
+    ASSIGN_OR_RETURN(user, ParseAclUser(SplitAclWords(definition.name + " " + definition.rules),
+                                        FirstChannels::kNone));
+  }
+  user.password_hash = definition.password_hash;
+  user.is_enabled = definition.is_enabled;
+  user.accepts_certificate = definition.accepts_certificate;
+  user.accepts_any_password = definition.accepts_any_password;
+  user.password_digests = definition.password_digests;
+  user.epoch = stored.epoch;
+  return user;
 }
 
 Result<std::vector<User>> ParseAclFile(std::string_view text, FirstChannels channels) {
@@ -176,9 +304,7 @@ Result<std::vector<User>> ParseAclFile(std::string_view text, FirstChannels chan
     text.remove_prefix(line.size());
     if (text.starts_with('\r')) text.remove_prefix(1);
     if (text.starts_with('\n')) text.remove_prefix(1);
-    // Unlike redis.conf, this file has no quoting.
-    std::istringstream stream(line);
-    const std::vector<std::string> words(std::istream_iterator<std::string>(stream), {});
+    const std::vector<std::string> words = SplitAclWords(line);
     if (words.empty() || words[0].starts_with('#')) continue;
     if (words.size() < 2 || words[0] != "user") {
       return InvalidArgument(where +

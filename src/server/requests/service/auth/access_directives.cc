@@ -203,6 +203,7 @@ std::optional<std::string> AccessDirectiveValue(const Service& service, std::str
 Status CheckAccessDirectiveUnchanged(const Service& service, std::string_view name,
                                      std::string_view value) {
   if (AccessDirectiveValue(service, name) == value) return OkStatus();
+  if (name == "requirepass") return InvalidArgument("set requirepass with a command of its own");
   return InvalidArgument(
       fmt::format("{} cannot be changed by CONFIG SET, because a restart would undo that: change "
                   "it in the configuration file, and {}",

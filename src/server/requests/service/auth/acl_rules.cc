@@ -50,10 +50,7 @@ std::optional<std::string_view> RefusedChannel(const AclRules& rules, const Comm
   if (!publishes && !has_patterns && spec.name != "subscribe" && spec.name != "ssubscribe")
     return std::nullopt;
   for (const std::string_view name : args.subspan(1, publishes ? 1 : args.size() - 1)) {
-    // A pattern must be spelled like a rule, because two patterns cannot be compared cheaply.
-    const auto is_same = [name](const std::string& rule) { return rule == "*" || rule == name; };
-    if (has_patterns ? std::ranges::none_of(rules.channels, is_same) : !rules.AllowsChannel(name))
-      return name;
+    if (!(has_patterns ? rules.AllowsPattern(name) : rules.AllowsChannel(name))) return name;
   }
   return std::nullopt;
 }
@@ -78,6 +75,12 @@ bool AclRules::AllowsKey(std::uint8_t uses, std::string_view key) const {
 bool AclRules::AllowsChannel(std::string_view channel) const {
   return std::ranges::any_of(channels,
                              [&](const std::string& glob) { return MatchesRule(glob, channel); });
+}
+
+// A pattern must be spelled like a rule, because two patterns cannot be compared cheaply.
+bool AclRules::AllowsPattern(std::string_view pattern) const {
+  return std::ranges::any_of(
+      channels, [pattern](const std::string& rule) { return rule == "*" || rule == pattern; });
 }
 
 Status AclRules::Check(std::string_view user, const CommandSpec& spec, Arguments args,

@@ -35,6 +35,7 @@ struct AclRules {
   // Returns whether one pattern allows all of `uses`.
   bool AllowsKey(std::uint8_t uses, std::string_view key) const;
   bool AllowsChannel(std::string_view channel) const;
+  bool AllowsPattern(std::string_view pattern) const;  // of PSUBSCRIBE
   // Returns NOPERM unless the rules allow the request's command, keys and channels.
   // REQUIRES: `args` fits the arity of `spec`.
   Status Check(std::string_view user, const CommandSpec& spec, Arguments args, KeyForm form) const;

@@ -21,13 +21,31 @@ UserRef FindWithSamePassword(const Users& users, const User& before) {
   return !now->password_hash.empty() && now->password_hash == before.password_hash ? now : nullptr;
 }
 
+UserRef FindInSameEpoch(const Users& users, const User& before) {
+  UserRef now = users.FindEvenIfDisabled(before.name);
+  return now != nullptr && now->epoch != 0 && now->epoch == before.epoch ? now : nullptr;
+}
+
+const UserRef& ServerUser() {
+  static const UserRef kServer = std::make_shared<User>(User{.name = "beachd", .admin = true});
+  return kServer;
+}
+
 }  // namespace
 
 void Login::Resolve(const Users& users) {
   generation = users.generation();
-  const UserRef same = by_password ? FindWithSamePassword(users, *user) : nullptr;
+  if (IsServerLogin(*this)) return;
+  const bool are_current = users.are_current();
+  UserRef same = by_password ? FindWithSamePassword(users, *user) : nullptr;
+  UserRef without_password = same == nullptr ? users.WithoutPassword(certified_name) : nullptr;
+  const bool has_lost_credentials =
+      user != nullptr && same == nullptr &&
+      (by_password || without_password == nullptr || without_password->name != user->name);
+  if (has_lost_credentials && !is_provisional) same = FindInSameEpoch(users, *user);
   by_password = same != nullptr;
-  user = by_password ? same : users.WithoutPassword(certified_name);
+  user = std::move(by_password ? same : without_password);
+  is_provisional = is_provisional && !are_current;
 }
 
 std::optional<Credentials> CredentialsIn(const CommandSpec& spec, Arguments args) {
@@ -78,8 +96,9 @@ const CommandSpec* FindEnabledCommand(const Service& service, std::string_view n
 }
 
 Login ServerLogin(const Users& users) {
-  static const UserRef kServer = std::make_shared<User>(User{.name = "beachd", .admin = true});
-  return {.user = kServer, .generation = users.generation()};
+  return {.user = ServerUser(), .generation = users.generation()};
 }
+
+bool IsServerLogin(const Login& login) { return login.user == ServerUser(); }
 
 }  // namespace beachdb::service

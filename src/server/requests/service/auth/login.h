@@ -15,12 +15,12 @@
 namespace beachdb::service {
 
 // The user that a connection is authenticated as. The session and each of its pipelines hold their
-// own copy and refresh it themselves, so a reload of the users also applies to commands that are
+// own copy and refresh it themselves, so a change of the users also applies to commands that are
 // already queued. Thread safety: none.
 struct Login {
-  // Updates this login after the server has reloaded its users. The user gets the new permissions,
-  // or is logged out if the password has changed or the user was removed. Returns false if the
-  // login was already up to date.
+  // Updates this login after the users have changed. The user gets the new permissions, or is
+  // logged out if it was removed, or if its configuration has lost the password (see User::epoch).
+  // Returns false if the login was already up to date.
   bool Refresh(const Users& users) {
     if (generation == users.generation()) return false;
     Resolve(users);
@@ -28,10 +28,16 @@ struct Login {
   }
   void Resolve(const Users& users);
   // Makes the next Refresh determine the user again.
-  void Invalidate() { generation = 0; }
+  void Invalidate() {
+    generation = 0;
+    is_provisional = true;
+  }
 
-  UserRef user;  // null if the client is not authenticated
-  bool by_password = false;
+  UserRef user;              // null if the client is not authenticated
+  bool by_password = false;  // It is also set once the login has outlasted its credentials.
+  // A login is provisional until current users have accepted it. Until then, it ends with its
+  // password, because that may have been revoked before the client gave it.
+  bool is_provisional = true;
   std::string certified_name;
   std::uint64_t generation = 0;  // the value of Users::generation() when `user` was set
 };
@@ -87,5 +93,6 @@ const CommandSpec* FindEnabledCommand(const Service& service, std::string_view n
 
 // Returns the login with which the server runs commands in its own name.
 Login ServerLogin(const Users& users);
+bool IsServerLogin(const Login& login);
 
 }  // namespace beachdb::service

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
+#include <utility>
 
 #include <fmt/format.h>
 #include <openssl/crypto.h>
@@ -9,6 +11,7 @@
 #include <openssl/rand.h>
 
 #include "base/crc32c.h"
+#include "base/try.h"
 #include "protocol/words.h"
 #include "server_base/codec.h"
 #include "service/auth/password_views.h"
@@ -75,6 +78,19 @@ UserRef FindPasswordView(const Users& users, const User& user, std::string_view 
   return nullptr;
 }
 
+UserRef PasswordViewOf(const UserRef& user, const std::string& digest) {
+  if (user->password_digests.size() == 1 && user->password_hash.empty()) return user;
+  const auto view = std::make_shared<User>(*user);
+  view->password_hash.clear();
+  view->password_digests = {digest};
+  return view;
+}
+
+Status CheckPasswordText(std::string_view password) {
+  if (password.find('\0') == std::string_view::npos) return OkStatus();
+  return Error(Code::kInvalidArgument, "a password must not contain a zero byte");
+}
+
 }  // namespace
 
 bool User::May(Right right, std::string_view key) const {
@@ -107,6 +123,12 @@ Status User::CheckRule(std::string_view command) const {
   return !rules || rules->AllowsCommand(command) ? OkStatus() : NoCommandPermission(name, command);
 }
 
+bool User::HasRightsOf(const User& other) const {
+  if (name != other.name || rules != other.rules || admin != other.admin) return false;
+  return rules || admin ||
+         (reads == other.reads && writes == other.writes && scripts == other.scripts);
+}
+
 Result<std::string> PasswordDigest(std::string_view password) {
   std::string hash(kHashSize, '\0');
   if (EVP_Q_digest(nullptr, "SHA256", nullptr, password.data(), password.size(),
@@ -116,14 +138,24 @@ Result<std::string> PasswordDigest(std::string_view password) {
 }
 
 Result<std::string> HashPassword(std::string_view password, int cost) {
-  if (password.find('\0') != std::string_view::npos)
-    return Error(Code::kInvalidArgument, "a password must not contain a zero byte");
+  RETURN_IF_ERROR(CheckPasswordText(password));
   ScryptParams params{cost};
   if (RAND_bytes(reinterpret_cast<unsigned char*>(params.salt.data()), kSaltSize) != 1) {
     return Error(Code::kIoError,
                  "cannot hash the password: no random bytes are available for its salt");
   }
   return Scrypt(password, params);
+}
+
+Result<std::string> HashFilePassword(std::string_view password) {
+  RETURN_IF_ERROR(CheckPasswordText(password));
+  return Scrypt(password, {.salt = "beachd password "});
+}
+
+bool IsHashOf(std::string_view hash, std::string_view password) {
+  const std::optional<ScryptParams> params = ParseScryptParams(hash);
+  return params && CheckPasswordText(password).ok() &&
+         IsSameSecret(Scrypt(password, *params), hash);
 }
 
 Status CheckPasswordHash(std::string_view hash) {
@@ -160,30 +192,55 @@ Result<std::string> ReadPasswordFile(FileSystem& fs, const std::string& path) {
 }
 
 void Users::Replace(const std::vector<User>& users) {
-  MutexLock lock(mu_);
-  users_.clear();
-  verified_.clear();
-  for (const User& user : users) users_[user.name] = std::make_shared<User>(user);
-  anonymous_ =
-      users.empty() ? std::make_shared<User>(User{.name = "default", .admin = true}) : nullptr;
+  std::vector<UserRef> shared;
+  shared.reserve(users.size());
+  for (const User& user : users) shared.push_back(std::make_shared<User>(user));
+  Replace(shared, {});
+}
+
+void Users::Replace(const std::vector<UserRef>& users, UserRevision revision) {
+  std::map<std::string, UserRef, std::less<>> by_name;
+  for (const UserRef& user : users) by_name[user->name] = user;
+  UserRef anonymous;
+  if (users.empty()) {
+    anonymous = std::make_shared<User>(
+        User{.name = "default", .admin = true, .epoch = User::kEpochOfOpenServer});
+  }
   std::string rights;
-  for (const auto& [name, user] : users_) {
+  std::set<std::string_view> hashes;
+  for (const auto& [name, user] : by_name) {
     cluster::Encoder{rights}(name, user->reads, user->writes, user->admin);
     // Members of different releases compare this digest, so its input must never change.
     if (user->scripts) rights += "scripts";
     if (user->rules) rights += user->rules->ToString();
     if (!user->is_enabled) rights += "off";
-    if (user->is_anonymous()) anonymous_ = user;
+    if (user->is_anonymous()) anonymous = user;
+    hashes.insert(user->password_hash);
   }
+  for (const UserRef& user : users) {
+    for (const std::string& digest : user->password_digests)
+      by_name[PasswordViewKey(*user, digest)] = PasswordViewOf(user, digest);
+  }
+  MutexLock lock(mu_);
+  users_.swap(by_name);
+  anonymous_ = std::move(anonymous);
+  revision_ = revision;
+  std::erase_if(verified_, [&](const auto& entry) { return !hashes.contains(entry.first); });
   digest_ = crc32c::Value(rights);
-  for (const User& user : users) {
-    for (const std::string& digest : user.password_digests) {
-      const auto view = std::make_shared<User>(user);
-      view->password_digests = {digest};
-      users_[PasswordViewKey(user, digest)] = view;
-    }
-  }
   generation_.Add();
+}
+
+UserRevision Users::revision() const {
+  MutexLock lock(mu_);
+  return revision_;
+}
+
+bool Users::SetCurrentUntil(std::uint64_t until) {
+  const bool were_current = are_current();
+  current_until_ = until;
+  if (were_current || !are_current()) return false;
+  generation_.Add();  // The provisional logins are confirmed or ended now.
+  return true;
 }
 
 std::vector<UserRef> Users::All() const {
@@ -198,9 +255,14 @@ std::vector<UserRef> Users::All() const {
 }
 
 UserRef Users::Find(std::string_view name) const {
+  UserRef user = FindEvenIfDisabled(name);
+  return user != nullptr && user->is_enabled ? user : nullptr;
+}
+
+UserRef Users::FindEvenIfDisabled(std::string_view name) const {
   MutexLock lock(mu_);
   const auto user = users_.find(name);
-  return user != users_.end() && user->second->is_enabled ? user->second : nullptr;
+  return user != users_.end() ? user->second : nullptr;
 }
 
 UserRef Users::WithoutPassword(std::string_view certified_name) const {

@@ -1,7 +1,11 @@
 #include "service/dispatch/part.h"
 
 #include <algorithm>
+#include <span>
+#include <string_view>
 
+#include "protocol/words.h"
+#include "service/auth/user_control.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
 #include "service/jobs/receipt_requests.h"
@@ -9,6 +13,37 @@
 #include "service/session/session.h"
 
 namespace beachdb::service {
+namespace {
+
+// Returns whether a node that may have missed a change of the users still runs the command. Those
+// are the commands with which clients connect, and with which probes and operators see its state.
+bool WorksWithOutdatedUsers(const CommandSpec& spec, Arguments args) {
+  if (spec.name == "beach.cluster") return protocol::Is(args[1], "status");
+  if (spec.name == "client")
+    return protocol::Is(args[1], "setname") || protocol::Is(args[1], "setinfo") ||
+           protocol::Is(args[1], "id") || protocol::Is(args[1], "maint_notifications");
+  for (const std::string_view name :
+       {"beach.deadline", "beach.durability", "beach.order", "beach.stats", "cluster", "command",
+        "echo", "info", "ping", "readonly", "readwrite", "role", "time"}) {
+    if (spec.name == name) return true;
+  }
+  return spec.has(kBeforeLogin);
+}
+
+bool NeedsCurrentUsers(const Service& service, const Pipeline& pipeline) {
+  if (IsServerLogin(pipeline.client.login) || service.load.is_running) return false;
+  // A node without data has nothing to show, and an operator may have to look at its options.
+  if (pipeline.route == Route::kSession && !service.is_sharded() &&
+      service.shard().group->status()->applied_index == 0)
+    return false;
+  return std::ranges::any_of(
+      std::span(pipeline.commands()).subspan(pipeline.next), [&](const Command& command) {
+        return command.spec != nullptr &&
+               !WorksWithOutdatedUsers(*command.spec, pipeline.ArgsOf(command));
+      });
+}
+
+}  // namespace
 
 Status AvailableFor(const Pipeline& pipeline, const Shard& shard) {
   const bool needs_leader = pipeline.route == Route::kWrite || pipeline.reads.latest;
@@ -33,6 +68,7 @@ void Part::AwaitBarrierOf(std::shared_ptr<Shard> other) {
 
 void Part::Advance() {
   if (state_ == State::kNew) Start();
+  if (state_ == State::kAwaitsUsers && context_->service.users.are_current()) ResumeWithUsers();
   if (state_ == State::kAwaitsBarrier) {
     if (IsOutdated()) return End();
     if (HasPassedBarriers()) Run();
@@ -47,6 +83,26 @@ void Part::Start() {
     const Error stopping = TryAgain("the server is stopping");
     return Refuse(stopping, stopping);
   }
+  const Service& service = context_->service;
+  if (service.cluster == nullptr || service.users.are_current() ||
+      !NeedsCurrentUsers(service, *pipeline_))
+    return AwaitBarrier();
+  state_ = State::kAwaitsUsers;
+  EndIfUnavailable();
+}
+
+void Part::ResumeWithUsers() {
+  // The evaluator checks the rights again, but not those of a command that a router has replaced.
+  Login login = pipeline_->client.login;
+  const UserRef before = login.user;
+  login.Refresh(context_->service.users);
+  if (is_own_ || before == nullptr || (login.user != nullptr && login.user->HasRightsOf(*before)))
+    return AwaitBarrier();
+  const Error changed = TryAgain("the user has changed while the request was waiting");
+  Refuse(changed, changed);
+}
+
+void Part::AwaitBarrier() {
   state_ = State::kAwaitsBarrier;
   EndIfUnavailable();
   const bool has_data = target_ == Target::kOnlyShard || target_ == Target::kReplica;
@@ -69,6 +125,7 @@ Status Part::Available() const {
 
 void Part::EndIfUnavailable() {
   if (state_ == State::kNew || state_ == State::kEnded) return;
+  if (state_ == State::kAwaitsUsers) return EndIfCutOff();
   // A worker pool finishes a local read without the cluster.
   if (state_ == State::kSubmitted && target_ != Target::kObserver &&
       pipeline_->route != Route::kWrite)
@@ -86,6 +143,19 @@ void Part::EndIfUnavailable() {
   Refuse(available.error(),
          UnknownOutcome(has_all_data ? "this node has lost contact with the cluster's leader"
                                      : "this node has lost contact with the shard's leader"));
+}
+
+void Part::EndIfCutOff() {
+  const Service& service = context_->service;
+  const ShardView* const view = context_->loop.View(service);
+  if (view == nullptr && service.is_sharded() && !context_->loop.stopping_since) return;
+  const Shard& first = view != nullptr ? *view->RouteOf(0).observer : service.shard();
+  const Status available =
+      context_->loop.stopping_since ? TryAgain("the server is stopping") : first.log.Available();
+  if (available.ok()) return;
+  const Error& why = available.error();
+  is_unavailable_ = context_->closes_when_answered = true;
+  Refuse(why, why);
 }
 
 bool Part::IsOutdated() const {
@@ -182,6 +252,8 @@ void Part::End() {
 
 void Part::Refuse(const Error& why, const Error& unknown) {
   const bool may_have_run = state_ == State::kSubmitted && !pipeline_->Abandon();
+  // A change of the users goes on while its command is postponed.
+  const bool may_have_begun = state_ == State::kSubmitted || state_ == State::kAwaitsTime;
   if (pipeline_->route == Route::kWrite) EndWait(WaitEnd::kStopping);
   const Pipeline& pipeline = *pipeline_;
   const bool sends_away = is_unavailable_ || context_->loop.stopping_since;
@@ -189,9 +261,12 @@ void Part::Refuse(const Error& why, const Error& unknown) {
     if (sends_away && pipeline.WaitMsAt(i) && context_->session.CloseInsteadOfFailing(pipeline, i))
       break;
     const CommandSpec* const spec = pipeline.commands()[i].spec;
-    const bool is_unknown = may_have_run && spec != nullptr &&
-                            (spec->writes() || spec->route == Route::kMaintenance ||
-                             DropsReceipt(*spec, pipeline.ArgsOf(pipeline.commands()[i])));
+    const Arguments args = pipeline.ArgsOf(pipeline.commands()[i]);
+    const bool is_unknown =
+        spec != nullptr &&
+        ((may_have_begun && UserChangeOf(*spec, args)) ||
+         (may_have_run &&
+          (spec->writes() || spec->route == Route::kMaintenance || DropsReceipt(*spec, args))));
     if (is_unknown) context_->service.metrics.writes_unknown.Add();
     pipeline.Refuse(i, is_unknown ? unknown : why, refusals_);
   }

@@ -3,6 +3,7 @@
 //
 //   State           Meaning                                            Next states
 //   kNew            Advance has not been called.                       all
+//   kAwaitsUsers    The node may have missed a change of the users.    kAwaitsBarrier, kEnded
 //   kAwaitsBarrier  The part waits for its read barriers, if any.      all below
 //   kAwaitsTime     A local read waits for a time to be logged.        kSubmitted, kEnded
 //   kSubmitted      A worker pool, the sequencer or an observer has    kAwaitsTime, kEnded
@@ -71,7 +72,10 @@ class Part {
   bool is_own() const { return is_own_; }
   bool has_ended() const { return state_ == State::kEnded; }
   // Returns whether the part waits for something that only Advance notices.
-  bool polls() const { return state_ == State::kAwaitsBarrier || state_ == State::kAwaitsTime; }
+  bool polls() const {
+    return state_ == State::kAwaitsUsers || state_ == State::kAwaitsBarrier ||
+           state_ == State::kAwaitsTime;
+  }
   // Returns the time at which a postponed read runs again, or kForever.
   std::uint64_t due() const {
     const std::uint64_t until =
@@ -91,9 +95,20 @@ class Part {
   std::vector<std::size_t> origins;
 
  private:
-  enum class State : std::uint8_t { kNew, kAwaitsBarrier, kAwaitsTime, kSubmitted, kEnded };
+  enum class State : std::uint8_t {
+    kNew,
+    kAwaitsUsers,
+    kAwaitsBarrier,
+    kAwaitsTime,
+    kSubmitted,
+    kEnded
+  };
 
   void Start();
+  void ResumeWithUsers();
+  void AwaitBarrier();
+  // Ends a part that waits for the users, if the node has lost its cluster or is stopping.
+  void EndIfCutOff();
   Status Available() const;
   // Returns whether a barrier may never pass, because its shard has split or stopped its reads.
   bool IsOutdated() const;

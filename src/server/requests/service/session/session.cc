@@ -1,5 +1,6 @@
 #include "service/session/session.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
+#include "service/auth/user_control.h"
 #include "service/errors.h"
 #include "service/jobs/receipt_requests.h"
 #include "service/jobs/repeats.h"
@@ -47,6 +49,7 @@ bool NeedsTurnForOptions(const Service& service, const CommandSpec& spec, Argume
 // Returns whether the command needs neither the database nor the sequencer. MULTI and SELECT must
 // work, because the load may end before the commands that rely on them. PING fails, as in Redis.
 bool WorksDuringLoad(const CommandSpec& spec, Arguments args) {
+  if (UserChangeOf(spec, args)) return false;
   if (spec.name == "config")
     return protocol::Is(args[1], "get") && !ConcernsStoredOptions(spec, args);
   for (const std::string_view name :
@@ -145,12 +148,26 @@ void Session::Reset() {
 // ---- users --------------------------------------------------------------------------------------
 
 const UserRef& Session::CurrentUser() {
-  if (login_.Refresh(service_.users)) [[unlikely]] {
-    service_.clients.Update(
-        id_, [this](ClientInfo& info) { info.user = login_.user ? login_.user->name : ""; });
-    transaction_.NoteUser(login_.user);
-  }
+  if (login_.generation != service_.users.generation()) [[unlikely]]
+    RefreshLogin();
   return login_.user;
+}
+
+void Session::RefreshLogin() {
+  const UserRef before = login_.generation != 0 ? login_.user : nullptr;
+  login_.Refresh(service_.users);
+  const UserRef& user = login_.user;
+  service_.clients.Update(id_, [&](ClientInfo& info) { info.user = user ? user->name : ""; });
+  transaction_.NoteUser(user);
+  if (before == nullptr || before == user || !service_.users.revision().is_by_command) return;
+  const auto is_allowed = [&](const Subscription& subscription) {
+    return subscription.kind == Subscription::Kind::kPattern
+               ? !user->rules || user->rules->AllowsPattern(subscription.name)
+               : user->MayUseChannel(Right::kRead, subscription.name);
+  };
+  if (user == nullptr || user->name != before->name ||
+      !std::ranges::all_of(subscriptions_, is_allowed))
+    closing = is_revoked_ = true;
 }
 
 void Session::SetCertifiedName(std::string name) {
@@ -258,7 +275,8 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
   if (route == Route::kScan && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
   if (pipeline.client.login.user != login_.user ||
       pipeline.client.login.generation != login_.generation ||
-      pipeline.client.login.by_password != login_.by_password)
+      pipeline.client.login.by_password != login_.by_password ||
+      pipeline.client.login.is_provisional != login_.is_provisional)
     pipeline.client.login = login_;
   if (route == Route::kPassword) pipeline.client.failed_logins = failed_logins();
   pipeline.shard = &service_.shard();
@@ -306,6 +324,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   if (!answered_here && spec->timeout == Timeout::kBlockOption && spec->WaitMs(args))
     route = Route::kWrite;
   if (route == Route::kSession && NeedsTurnForOptions(service_, *spec, args)) route = Route::kWrite;
+  if (route == Route::kSession && UserChangeOf(*spec, args)) route = Route::kScan;
   // Each node of a cluster writes its own file.
   if (route == Route::kWrite && spec->is(Special::kStartsSave) && service_.cluster != nullptr)
     route = Route::kSession;

@@ -68,6 +68,12 @@ class Session {
   bool logged_in() { return CurrentUser() != nullptr; }
   // Returns the current user, or nullptr if the client is not authenticated.
   const User* user() { return CurrentUser().get(); }
+  // Returns whether a command has deleted the user, or has forbidden a subscribed channel. As in
+  // Redis, the connection then closes.
+  bool is_revoked() {
+    CurrentUser();
+    return is_revoked_;
+  }
   const Login& login() const { return login_; }
   // Restores the state of a new connection, as the RESET command requires.
   void Reset();
@@ -116,9 +122,10 @@ class Session {
   } sync;
 
  private:
-  // Returns the user after applying any reload of the users, or nullptr if the client is not
+  // Returns the user after applying any change of the users, or nullptr if the client is not
   // authenticated.
   const UserRef& CurrentUser();
+  void RefreshLogin();
   // Returns an error if the command must be rejected without running. `spec` is null for an unknown
   // command.
   Status Check(const CommandSpec* spec, Arguments args);
@@ -162,6 +169,7 @@ class Session {
   std::uint8_t database_ = 0;
   bool monitors_ = false;
   bool has_popped_ = false;
+  bool is_revoked_ = false;
   bool stale_reads_ = false;  // true after READONLY
   // True if it is not yet known which logical database later commands will use. This happens when
   // the current pipeline contains a transaction with a SELECT, which takes effect only if the

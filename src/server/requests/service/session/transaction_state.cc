@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "service/auth/login.h"
+#include "service/auth/user_control.h"
 #include "service/command_docs.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
@@ -114,7 +115,7 @@ void TransactionState::Reset() {
 }
 
 void TransactionState::NoteUser(const UserRef& user) {
-  if (active() && (user == nullptr || *user != *queue_->user)) queue_->failed = true;
+  if (active() && (user == nullptr || !user->HasRightsOf(*queue_->user))) queue_->failed = true;
 }
 
 const std::shared_ptr<Watch>& TransactionState::CurrentWatch(Shard& shard) {
@@ -133,6 +134,8 @@ Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
   RETURN_IF_ERROR(CheckQueuedSubcommand(*queue_->user, spec, args));
   if (spec.name == "client" && args.size() > 1 && protocol::Is(args[1], "reply"))
     return InvalidArgument("Command 'client|reply' not allowed inside a transaction");
+  if (UserChangeOf(spec, args))
+    return InvalidArgument("users cannot be changed inside a transaction: send the command alone");
   if (service_.cluster != nullptr) RETURN_IF_ERROR(CheckInCluster(spec, args));
   std::size_t bytes = queue_->commands.size();
   for (const std::string_view arg : args) bytes += arg.size();

@@ -59,8 +59,9 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
     add(kHomeSlot, {"exec", "publish", "waitaof"});
     add(kDatabase, {"beach.count", "beach.delrange", "beach.open", "beach.range", "dbsize",
                     "flushdb", "keys", "randomkey", "scan"});
-    add(kAllShards, {"beach.archive", "beach.close", "beach.next", "beach.page", "beach.shared",
-                     "beach.stored", "beach.function", "flushall", "function", "script"});
+    add(kAllShards,
+        {"beach.archive", "beach.close", "beach.next", "beach.page", "beach.shared", "beach.stored",
+         "beach.function", "beach.users", "flushall", "function", "script"});
     add(kUnsupported, {"beach.checkpoint", "beach.download", "beach.follow", "beach.sweep"});
     return rules;
   }();
