@@ -101,15 +101,13 @@ void AddInspect(CLI::App& app, CommandLine& line) {
       app, "inspect", "serve a web page that shows the database, even while another process writes",
       "  beach --db shells inspect\n"
       "  beach --db shells inspect --port 8380\n\n"
-      "The command prints the address of the page, and runs until it is interrupted. It changes "
-      "no\n"
-      "file. The page has no login, so every user of this machine can read the database through "
-      "it.");
+      "The command prints the address of the page, and runs until it is interrupted. It changes\n"
+      "no file. Whoever has the token in that address can read the database.");
   InspectArguments& inspect = line.inspect;
   AddNumber(*command, "--port", 0, "the port to listen on (default: any free port)", inspect.port);
   command->add_option("--bind", inspect.bind, "the address to listen on (default: 127.0.0.1)");
   command->add_flag("--insecure", inspect.insecure,
-                    "allow an address that other machines can reach");
+                    "need no token, and allow an address that other machines can reach");
   command->callback([&line] {
     line.run = [&line](Console& c) { return Inspect(line.common, line.inspect, c); };
   });

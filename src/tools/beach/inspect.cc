@@ -14,6 +14,7 @@
 #include "inspector/page.h"
 #include "io/environment.h"
 #include "net/network.h"
+#include "service/auth/users.h"
 #include "tools/beach/commands.h"
 #include "tools/inspect/closed_database.h"
 #include "tools/inspect/directory_site.h"
@@ -42,7 +43,7 @@ Outcome Inspect(const Common& common, const InspectArguments& arguments, Console
   const net::Address address{arguments.bind, static_cast<std::uint16_t>(arguments.port)};
   if (!address.IsLocal() && !arguments.insecure) {
     return Error(Code::kInvalidArgument,
-                 "--bind: the page has no login, so other machines could read the whole database: "
+                 "--bind: the page has no TLS, so other machines could read the whole database: "
                  "use an SSH tunnel, or add --insecure");
   }
   RETURN_IF_ERROR(FindDatabase(common.directory));
@@ -50,14 +51,16 @@ Outcome Inspect(const Common& common, const InspectArguments& arguments, Console
 
   std::vector<std::unique_ptr<net::Listener>> listeners(1);
   ASSIGN_OR_RETURN(listeners.front(), net::PosixNetwork().Listen(address));
-  const std::string url = inspector::PageUrl("http", listeners.front()->address());
+  ASSIGN_OR_RETURN(const std::string token,
+                   service::GeneratePassword(arguments.insecure ? 0 : server::kHttpTokenDigits));
+  const std::string url = inspector::PageUrl("http", listeners.front()->address(), token);
   Clock& clock = SystemEnvironment().clock();
   DirectorySite site(common.directory,
                      arguments.insecure ? DirectorySite::Hosts::kAny : DirectorySite::Hosts::kLocal,
                      clock);
   server::HttpServer http(site, net::PosixNetwork());
   http.NoteDatabaseOpen();
-  RETURN_IF_ERROR(http.Start(std::move(listeners), std::nullopt));
+  RETURN_IF_ERROR(http.Start(std::move(listeners), std::nullopt, token));
   console.WriteLine(common.json ? JsonObject().Add("url", url).Text()
                                 : "the inspector is at " + url);
   RETURN_IF_ERROR(console.Flush());

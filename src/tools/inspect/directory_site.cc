@@ -56,8 +56,11 @@ std::optional<server::HttpResponse> DirectorySite::RespondAtOnce(
     return server::CrossSiteRefusal();
   if (request.path == "/") return inspector::RedirectToPage();
   if (inspector::IsPagePath(request.path)) return inspector::ServePage(request);
-  if (request.path.starts_with(inspector::kApiPath)) return std::nullopt;
-  return server::HttpError(404, "no such path: the inspector is at /inspector/");
+  if (!request.path.starts_with(inspector::kApiPath))
+    return server::HttpError(404, "no such path: use the address that beach inspect has printed");
+  if (request.has_token || hosts_ == Hosts::kAny) return std::nullopt;
+  return server::HttpError(403,
+                           "the token is missing: use the address that beach inspect has printed");
 }
 
 server::HttpWork DirectorySite::WorkOf(const server::HttpRequest& request) const {

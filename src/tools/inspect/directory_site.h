@@ -25,7 +25,8 @@ namespace beachdb::tools {
 
 class DirectorySite final : public server::HttpSite {
  public:
-  // Says which Host headers the site accepts. kLocal protects against DNS rebinding.
+  // Says which Host headers the site accepts. kLocal protects against DNS rebinding, and also
+  // demands the token.
   enum class Hosts : std::uint8_t { kLocal, kAny };
 
   DirectorySite(std::string directory, Hosts hosts, Clock& clock);

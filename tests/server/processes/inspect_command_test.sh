@@ -29,6 +29,7 @@ files > before
 
 inspect shells
 check "it listens on loopback" "http://127.0.0.1:*/inspector/" echo "$url"
+check "the port alone gives no data" 403 status "${url%/*/inspector/}/inspector/api/keys"
 check "the page" "*<html*" curl -sS "$url"
 check "the mode" '\["directory","raw"\]' api session '[.mode, .databases[0]]'
 check "all keys" '"conch" "\\\\xff\\\\xff\\\\x00\\\\xff"' api keys '.items[].key'

@@ -118,10 +118,12 @@ inspector=$!
 read -r _ _ _ _ url < "$work/address"
 address=${url#http://*:}
 check "beach inspect has one port" "loopback:${address%%/*}" listeners_of "$inspector"
-check "which needs no login, as the manual warns" "*private-key*" curl -sS "${url}api/keys?db=0"
+check "which serves its printed address" "*private-key*" curl -sS "${url}api/keys?db=0"
+check "and no other" "*token is missing*" curl -sS "${url%/*/inspector/}/inspector/api/keys?db=0"
 
 # ---- files, the log and the archive's objects
-outside_files() { find "/proc/$server/fd" -mindepth 1 ! -name '[012]' -lname '/*' ! -lname "$(pwd -P)/*" ! -lname '/dev/*' ! -lname '/proc/*' -printf '%l\n' 2> /dev/null || true; }
+# The server inherits the descriptors of this shell, such as the log of ctest.
+outside_files() { find "/proc/$server/fd" -mindepth 1 ! -name '[012]' -lname '/*' ! -lname "$(pwd -P)/*" ! -lname '/dev/*' ! -lname '/proc/*' -printf '%l\n' 2> /dev/null | grep -vxFf <(readlink "/proc/$$/fd/"*) || true; }
 check "the server has no file open elsewhere" "" outside_files
 created() { find . home tmp -mindepth 1 -maxdepth 1 ! -name home ! -name tmp | sed 's|^\./||' | sort; }
 check_same "the list has each created file" created == sorted "${written_paths[@]}" "${open_paths[@]}" "${tool_paths[@]}"
