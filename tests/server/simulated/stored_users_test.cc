@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "commands/clients/acl_parser.h"
+#include "server_base/option_keys.h"
 #include "service/auth/user_control.h"
 #include "tests/server/simulated/scenario.h"
 
@@ -127,6 +128,16 @@ SIM_TEST(StoredUsersTest, ARestoredCopyRevivesNoPassword) {
   EXPECT_EQ(Ask("AUTH today\nACL SETUSER u on"), "OK, OK");
   CutPower();
   EXPECT_TRUE(Accepts(*this, "u revoked"));
+}
+
+SIM_TEST(StoredUsersTest, AnEarlierDatabaseBesideANewerFileCountsAsRestored) {
+  Configure(*this, kRoot);
+  Ask("AUTH root\nACL SETUSER u on >revoked");
+  const std::string revision = db().Get(kUsersKey).value().value();
+  Ask("AUTH root\nACL SETUSER other");
+  ASSERT_TRUE(db().Put(kUsersKey, revision).ok());
+  CutPower();
+  EXPECT_FALSE(Accepts(*this, "u revoked"));
 }
 
 SIM_TEST(StoredUsersTest, AConfigurationThatCommandsHaveReplacedDoesNotWinAfterARestore) {

@@ -163,7 +163,8 @@ void NodeUsers::CheckForRestore(const service::UserRevision& found) {
   if (cause_ == kReset) return;
   // Another node of a restored cluster may already have changed the users.
   const bool is_own = found.cluster != 0 && found.cluster == OwnCluster();
-  const bool has_gone_back = found.number < revision_.number;
+  // In a cluster, an earlier revision may only be the copy of a shard that lags.
+  const bool has_gone_back = service_.cluster == nullptr && found.number < revision_.number;
   cause_ =
       found.number != 0 && !is_own && (cause_ == kRestore || has_gone_back) ? kRestore : kChange;
   if (cause_ == kChange && found.number != 0 && read_cluster_ != 0 &&
