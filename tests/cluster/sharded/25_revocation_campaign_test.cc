@@ -44,11 +44,11 @@ class RevocationRun final : public ShardedCampaignRun {
     RandomOperator admin(*this, faults, random.Next(), run.counts,
                          {.voters_min = 3, .voters_max = 8, .replace_command = "REMOVE"});
     if (has_shards_) StartResharding();
-    std::vector<std::unique_ptr<net::Thread>> threads;
-    for (int i = 0; i < 3 + 2 * size(); ++i) {
-      threads.push_back(Spawn([this, revokes = i < 3] {
+    std::vector<std::unique_ptr<net::Thread>> threads(3 + 2 * static_cast<std::size_t>(size()));
+    for (std::size_t i = 0; i < threads.size(); ++i) {
+      threads[i] = Spawn([this, revokes = i < 3] {
         while (!is_over_) revokes ? GrantAndRevoke() : Probe();
-      }));
+      });
     }
     for (std::uint64_t left = run.Between(10, 30); left > 0; --left) faults.InjectOne();
     admin.Stop();

@@ -224,7 +224,7 @@ void Users::Replace(const std::vector<UserRef>& users, UserRevision revision) {
   MutexLock lock(mu_);
   users_.swap(by_name);
   anonymous_ = std::move(anonymous);
-  revision_ = revision;
+  revision_ = std::move(revision);
   std::erase_if(verified_, [&](const auto& entry) { return !hashes.contains(entry.first); });
   digest_ = crc32c::Value(rights);
   generation_.Add();
