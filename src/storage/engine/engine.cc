@@ -15,6 +15,7 @@
 #include "engine/find_database.h"
 #include "format/file_header.h"
 #include "format/file_names.h"
+#include "kv/expiry.h"
 #include "read/db_iterator.h"
 #include "read/point_reader.h"
 #include "recovery/database_directory.h"
@@ -307,7 +308,7 @@ void Engine::Fill(Writer& writer, const WriteBatch& batch, const WriteOptions& o
   static_assert(WriteBatch::kMillisecondTtl == kFeatureMillisecondTtl &&
                 WriteBatch::kMarkedPut == kFeatureMarkedPut &&
                 WriteBatch::kExtendedPut == kFeatureExtendedPut &&
-                WriteBatch::kReceiptPut == kFeatureReceiptPut);
+                WriteBatch::kReceiptPut == kFeatureReceiptPut && kUsersPut == kFeatureUsersPut);
   writer.features = batch.features_;
   write_path_->ExpectFeatures(writer.features);
 }

@@ -32,6 +32,8 @@ WriteBatch BatchThatNeeds(std::uint32_t feature) {
         .batch();
   if (feature == kReceiptBits)
     return BatchBuilder().PutMarked("tide", "low", 0).PutMarked("wave", "\xc0", 0).batch();
+  if (feature == (kReceiptBits | kFeatureUsersPut))
+    return BatchBuilder().PutMarked("tide", "low", 0).PutMarked("wave", "\xe0", 0).batch();
   return BatchBuilder().PutExpiringMs("tide", "low", kFarFutureMs).batch();
 }
 
@@ -159,7 +161,8 @@ TEST_P(FeaturesTest, TheSecondBitIsAddedToTheFirst) {
 
 INSTANTIATE_TEST_SUITE_P(Bits, FeaturesTest,
                          testing::Values(kFeatureMillisecondTtl, kFeatureMarkedPut,
-                                         kFeatureMarkedPut | kFeatureExtendedPut, kReceiptBits));
+                                         kFeatureMarkedPut | kFeatureExtendedPut, kReceiptBits,
+                                         kReceiptBits | kFeatureUsersPut));
 
 }  // namespace
 }  // namespace beachdb::features_test

@@ -69,11 +69,13 @@ inline constexpr std::uint32_t kFeatureValueTables = 8;
 // This flag works like kFeatureExtendedPut, for a first byte of 0xC0 or more. Release 0.4.0 wrote
 // such values without the flag, so a reader must not require it.
 inline constexpr std::uint32_t kFeatureReceiptPut = 16;
+// This flag works like kFeatureExtendedPut, for a first byte of 0xE0 or more.
+inline constexpr std::uint32_t kFeatureUsersPut = 32;
 // The feature bits that this build understands in the header's "incompatible features" field. A
 // file that has any other bit set in that field is rejected.
 inline constexpr std::uint32_t kKnownIncompatible = kFeatureMillisecondTtl | kFeatureMarkedPut |
                                                     kFeatureExtendedPut | kFeatureValueTables |
-                                                    kFeatureReceiptPut;
+                                                    kFeatureReceiptPut | kFeatureUsersPut;
 inline constexpr std::string_view kWalMagic = "BEACHWAL";
 inline constexpr std::string_view kManifestMagic = "BEACHMAN";
 inline constexpr std::string_view kTableMagic = "BEACHSST";

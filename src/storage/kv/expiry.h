@@ -78,6 +78,11 @@ inline bool IsExtendedValue(std::string_view value) {
 inline bool IsReceiptValue(std::string_view value) {
   return !value.empty() && static_cast<unsigned char>(value.front()) >= 0xC0;
 }
+// Returns whether that value also needs kFeatureUsersPut, which is the bit kUsersPut of a batch.
+inline bool IsUsersValue(std::string_view value) {
+  return !value.empty() && static_cast<unsigned char>(value.front()) >= 0xE0;
+}
+inline constexpr std::uint32_t kUsersPut = 32;
 
 inline std::string WithExpiry(std::uint64_t expires_at, std::string_view value) {
   std::string stored;

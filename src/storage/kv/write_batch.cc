@@ -78,7 +78,7 @@ Status WriteBatch::PutMarked(std::string_view key, std::string_view value,
 
 void WriteBatch::NoteMarkedPut(std::string_view value) {
   features_ |= kMarkedPut | (IsExtendedValue(value) ? kExtendedPut : 0) |
-               (IsReceiptValue(value) ? kReceiptPut : 0);
+               (IsReceiptValue(value) ? kReceiptPut : 0) | (IsUsersValue(value) ? kUsersPut : 0);
 }
 
 Status WriteBatch::RequireAbsent(std::string_view key) {

@@ -173,6 +173,8 @@ void TableBuilder::CountRareKind(const EntryView& entry) {
     features_ |= kFeatureExtendedPut;
   if (kind == Kind::kPutMarked && IsReceiptValue(ValueBehindExpiry(entry.value)))
     features_ |= kFeatureReceiptPut;
+  if (kind == Kind::kPutMarked && IsUsersValue(ValueBehindExpiry(entry.value)))
+    features_ |= kFeatureUsersPut;
   if (IsReference(kind) || kind == kSeparatedValue) features_ |= kFeatureValueTables;
   if (IsReference(kind)) references_ += ValueCount::Of(ReferenceIn(kind, entry.value));
 }

@@ -35,6 +35,23 @@ SIM_TEST(StoredUsersTest, AnAcknowledgedChangeSurvivesAPowerCut) {
   EXPECT_THAT(Ask("AUTH shop till\nGET cart:1\nGET other"), StartsWith("OK, nil, -NOPERM"));
 }
 
+SIM_TEST(StoredUsersTest, OnlyAChangeByACommandKeepsOlderReleasesOut) {
+  const auto has_bit = [&] {
+    std::string manifest = fs.ReadFile("/db/CURRENT", 1000).value();
+    manifest = manifest.substr(manifest.find("MANIFEST-"), 15);
+    constexpr std::size_t kFeaturesAt = 12;
+    return (fs.ReadFile("/db/" + manifest, 1u << 20).value().at(kFeaturesAt) & 0x20) != 0;
+  };
+  Configure(*this, kRoot);
+  EXPECT_FALSE(has_bit());
+  EXPECT_THAT(Ask("AUTH root\nACL SETUSER u\nBEACH.VERIFY"), HasSubstr("\"problems\" []"));
+  CutPower();
+  EXPECT_TRUE(has_bit());
+  EXPECT_EQ(Ask("AUTH root\nBEACH.COMPACT\nACL USERS"), R"(OK, OK, ["default" "u"])");
+  CutPower();
+  EXPECT_TRUE(has_bit());
+}
+
 SIM_TEST(StoredUsersTest, AFailedCommandChangesNothing) {
   Ask("ACL SETUSER u on >pw ~a +get");
   const std::string before = Ask("ACL LIST");

@@ -29,6 +29,15 @@ Status WriteUserRecord(Call& call, std::string_view key, const auto& record) {
   return call.Write({.key = key, .value = value, .purpose = Change::Purpose::kRemoval});
 }
 
+// An older release would ignore the records, and so forget a password that no flag has. This put
+// sets a feature bit, which stays after its key is deleted.
+Status ExcludeOlderReleases(Call& call) {
+  const std::string key = KeyOfUser("");
+  RETURN_IF_ERROR(call.Write(
+      {.key = key, .value = "\xe0", .is_metadata = true, .purpose = Change::Purpose::kRemoval}));
+  return call.Delete(key);
+}
+
 }  // namespace
 
 Result<StoredUsers> ReadStoredUsers(const Db& db, std::uint64_t known) {
@@ -52,6 +61,7 @@ Result<bool> UpdateStoredUsers(Call& call, const UserUpdate& update) {
                    found ? DecodeUserRecord<UserRevision>(found->bytes) : UserRevision());
   if (present.number != update.expected) return false;
   RETURN_IF_ERROR(NoteSharedChange(call));
+  if (update.revision.is_by_command) RETURN_IF_ERROR(ExcludeOlderReleases(call));
   for (const std::string& name : update.deleted) RETURN_IF_ERROR(call.Delete(KeyOfUser(name)));
   for (const StoredUser& user : update.written)
     RETURN_IF_ERROR(WriteUserRecord(call, KeyOfUser(user.definition.name), user));
