@@ -648,6 +648,21 @@ TEST(PredecessorTest, AfterAnyPowerCutBothServersHaveTheNewestDataOrRefuse) {
   }
 }
 
+TEST(PredecessorTest, AReplacementThatInheritsUsersKeepsOlderReleasesOut) {
+  for (const bool has_users : {false, true}) {
+    Volume volume(Files{{"dump.rdb", Rdb()}});
+    volume.AsRedis(false).Serve(has_users ? "ACL SETUSER u" : "PING");
+    volume.Put("/redis/dump.rdb", RdbWith('7'));
+    EXPECT_EQ(volume.Serve("GET a|ACL USERS"),
+              has_users ? R"("7", ["default" "u"])" : R"("7", ["default"])");
+    const std::string current = volume.disk.Contents("/redis/db/CURRENT");
+    const std::string manifest = current.substr(current.find("MANIFEST-"), 15);
+    constexpr std::size_t kFeaturesAt = 12;
+    EXPECT_EQ((volume.disk.Contents("/redis/db/" + manifest).at(kFeaturesAt) & 0x20) != 0,
+              has_users);
+  }
+}
+
 TEST(PredecessorTest, AfterAnyPowerCutAReplacementIsCompleteOrUndone) {
   for (CampaignSeeds seeds(1); const auto seed = seeds.Next();)
     EXPECT_EQ(FaultAroundReplacement(*seed), "") << "seed " << *seed;

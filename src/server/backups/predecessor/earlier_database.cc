@@ -109,6 +109,12 @@ Status PassOnDefinitions(service::Service& node, const Db& earlier, const std::s
        records.Next())
     RETURN_IF_ERROR(options.Put(records.key(), records.value()));
   RETURN_IF_ERROR(records.status());
+  // A command may have changed the users, so they need the feature bit that such a change sets.
+  ASSIGN_OR_RETURN(const auto revision, earlier.Get(kUsersKey));
+  if (revision.has_value()) {
+    RETURN_IF_ERROR(options.PutMarked(kUserPrefix, "\xe0", 0));
+    RETURN_IF_ERROR(options.Delete(kUserPrefix));
+  }
   ASSIGN_OR_RETURN(Db built, Db::Open(directory, QuietEngineOptions(node)));
   RETURN_IF_ERROR(built.Write(options, {Durability::kSync}));
   ASSIGN_OR_RETURN(const IndexDefinitions loaded, IndexesOf(built));
