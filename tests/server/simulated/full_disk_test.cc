@@ -260,5 +260,14 @@ SIM_TEST(FullDiskTest, AnotherRefusedWriteInAnyFormOfRequestReturnsNoJob) {
   }
 }
 
+// This change also sets a feature bit, for which the engine needs new files.
+SIM_TEST(FullDiskTest, TheFirstChangeOfTheUsersSucceeds) {
+  Ask(kFill);
+  ExhaustQuota(*this);
+  EXPECT_EQ(Ask("CONFIG SET requirepass root"), "OK");
+  CutPower();
+  EXPECT_THAT(Ask("LLEN ql"), HasSubstr("NOAUTH"));
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::full_disk_test
