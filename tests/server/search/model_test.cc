@@ -17,14 +17,20 @@ namespace {
 using cluster_test::SimCluster;
 
 // Runs at least `count` histories, unless BEACHDB_SEED selects one. They must reach `situations`.
+// Any change of the server's timing changes what a seed reaches, so a few more seeds may follow.
 void RunHistories(Topology topology, std::uint64_t count, const Words& situations,
                   void (History::*play)() = &History::Play) {
+  constexpr std::uint64_t kFurtherHistoriesMax = 6;
   Counts counts;
-  CampaignSeeds seeds(count);
+  const auto is_reached = [&](const std::string& situation) { return counts[situation] > 0; };
+  CampaignSeeds seeds(count + kFurtherHistoriesMax);
   while (const auto seed = seeds.Next()) {
     SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
     (History(*seed, topology, counts).*play)();
     if (testing::Test::HasFailure()) return;
+    if (!CampaignSeeds::IsCampaign() && seeds.given() >= count &&
+        std::ranges::all_of(situations, is_reached))
+      break;
   }
   std::string totals;
   for (const auto& [name, total] : counts) {
@@ -34,7 +40,7 @@ void RunHistories(Topology topology, std::uint64_t count, const Words& situation
               totals.c_str());
   if (seeds.given() < count) return;
   for (const std::string& situation : situations)
-    EXPECT_GT(counts[situation], 0u) << "no history has reached: " << situation;
+    EXPECT_TRUE(is_reached(situation)) << "no history has reached: " << situation;
 }
 
 TEST(SearchModelTest, AServerAgreesWithBruteForce) {
