@@ -76,8 +76,9 @@ Status TakeClientCondition(const Call& call, OptionParser& options, ClientFilter
     filter.local_address = options.value();
   } else if (options.TakeValue("user")) {
     const std::string_view value = options.value();
-    const UserRef everybody = call.service.users.WithoutPassword("");
-    if (call.service.users.Find(value) == nullptr && (!everybody || everybody->name != value))
+    const Users& users = call.service.users;
+    const UserRef everybody = users.WithoutPassword("");
+    if (users.FindEvenIfDisabled(value) == nullptr && (!everybody || everybody->name != value))
       return InvalidArgument("No such user '" + EscapeBytes(value) + "'");
     filter.user = value;
   } else if (options.TakeValue("maxage")) {
