@@ -95,7 +95,7 @@ Server::Server(service::Settings& settings, ServerContext context)
                context_.sink),
       sharding_(node_ != nullptr ? std::make_unique<sharding::ShardedNode>() : nullptr),
       flag_keeper_(std::make_unique<FlagKeeper>(service_, context_.network)),
-      user_keeper_(std::make_unique<UserKeeper>(service_, context_.network)),
+      user_keeper_(std::make_unique<UserKeeper>(service_, context_.network, context_.on_fatal)),
       saver_(std::make_unique<Saver>(service_, context_.network, redis_directory_, [this] {
         return std::max(service::LowSpaceMark(service_.settings),
                         node_ != nullptr ? node_->reserve_bytes() : 0);
@@ -151,8 +151,8 @@ Status Server::Start(const Access& access) {
   RETURN_IF_ERROR(user_keeper_->Open());
   RETURN_IF_ERROR(OpenDatabase());
   RETURN_IF_ERROR(redis_directory_.Open());
-  RETURN_IF_ERROR(user_keeper_->PrepareToServe(/*has_directory=*/!is_in_lobby()));
   if (node_ == nullptr) {
+    RETURN_IF_ERROR(user_keeper_->PrepareStandalone());
     RemoveLeftoverCheckpoints(shard_);
     flag_keeper_->ApplyBeforeServing();
   }
@@ -268,7 +268,10 @@ Status Server::OpenDatabase() {
     options.may_start_empty = [this] { return archive_->CheckEmptyStart(); };
     options.may_start_with_keys = [this] { return archive_->CheckStartWithKeys(); };
   }
-  options.on_database_open = [this] { RemoveLeftoverCheckpoints(shard_); };
+  options.on_database_open = [this] {
+    RemoveLeftoverCheckpoints(shard_);
+    user_keeper_->PrepareMember();
+  };
   return node_->Open(shard_, context_.network, std::move(options));
 }
 

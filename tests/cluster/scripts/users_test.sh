@@ -22,7 +22,9 @@ beach_at 1 cluster shard --hash 0 --yes > /dev/null
 check "a user is created" OK admin 2 ACL SETUSER temp on '>secret' '~*' +get +set
 check "on every node" OK as 3 temp secret SET card 4111
 check "a password is rotated" OK admin 3 ACL SETUSER shop '>new' '<old'
+chmod 600 1.acl
 check "the file is saved" OK admin 1 ACL SAVE
+check "and stays private" 600 stat -c %a 1.acl
 check "with hashes, and without the user of password-file" "user shop on #* user temp on #*" cat 1.acl
 check "the saved file loads" OK admin 1 ACL LOAD
 check "and keeps the users" 4111 as 2 temp secret GET card
@@ -47,5 +49,9 @@ for with in no-flag flag; do
   [ "$with" = no-flag ] || check "the flag turns the earlier users off" "*WRONGPASS*" as 1 temp secret GET card
   stop_beachd
 done
+
+beach backup restore "$work/backups" no-secret > /dev/null
+check "a restored cluster with users stops without a peer secret" "*needs peer-secret-file*<exit 2>" \
+  timeout 30 beachd --dir no-secret --cluster join --bind 127.0.0.1 --port 0 --peer-port 0 --http-port off
 
 [ "$failures" -eq 0 ]

@@ -159,6 +159,32 @@ CLUSTER_TEST(ClusterUsersTest, ANewNodeAndARestartedOneHaveTheUsers) {
   EXPECT_THAT(Ask(0, "AUTH root\nAUTH next\nPING"), EndsWith("disabled., OK, PONG"));
 }
 
+// The users were stored by a standalone server, so their revision does not name this cluster.
+CLUSTER_TEST(ClusterUsersTest, ANodeThatCrashesWhileItJoinsIsNoRestoredCopy) {
+  for (int i = 0; i < 2; ++i) Configure(*this, AddNode(), "user default on nopass ~* +@all");
+  node(0).settings.cluster = service::kClusterOff;
+  Start(0);
+  ASSERT_EQ(Ask(0, "ACL SETUSER shop on >pw"), "OK");
+  Stop(0);
+  node(0).settings.cluster = service::kClusterInit;
+  Start(0);
+  node(1).settings.cluster = service::kClusterAuto;
+  node(1).on_log = [this](std::string_view line) {
+    if (line.find("this is node") != std::string_view::npos) Isolate(1);
+  };
+  Start(1);
+  WaitUntil("the node has a database", [&] { return !node(1).server->is_in_lobby(); });
+  Crash(1);
+  node(1).on_log = nullptr;
+  // A slightly earlier crash would have left the database without this file.
+  EXPECT_TRUE(machine(1).disk().RemoveFile("/db/BEACHD-USERS").ok());
+  Heal();
+  Start(1);
+  WaitUntil("the node serves", [&] { return ServiceOf(1).ready(); });
+  Pass(1000);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Ask(i, "AUTH shop pw"), "OK");
+}
+
 CLUSTER_TEST(ClusterUsersTest, AFileChangesAUserOnlyIfNothingElseHas) {
   const auto file = [](const std::string& password) {
     return "user default on nopass ~* +@all\nuser shop on ~* +@all >" + password;

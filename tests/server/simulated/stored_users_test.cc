@@ -1,4 +1,5 @@
 // Tests the commands that change users, and how they go together with the configuration.
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -82,6 +83,13 @@ SIM_TEST(StoredUsersTest, ChangesReachOpenConnectionsAsInRedis) {
   EXPECT_EQ(of_a.Read(), RespClient::kClosed);
   EXPECT_THAT(worker.Read(2), testing::EndsWith(RespClient::kClosed));
   EXPECT_THAT(admin.Ask("RESET\nGET a"), HasSubstr("-NOAUTH"));
+}
+
+SIM_TEST(StoredUsersTest, TheClientsOfAUserThatIsTurnedOffCanBeKilled) {
+  Ask("ACL SETUSER u on >pw");
+  RespClient client = ConnectAfter(*this, "AUTH u pw");
+  EXPECT_EQ(Ask("ACL SETUSER u off\nCLIENT KILL USER u"), "OK, 1");
+  EXPECT_EQ(client.Read(), RespClient::kClosed);
 }
 
 SIM_TEST(StoredUsersTest, AConfigurationActsOnlyWhereItHasChanged) {
@@ -211,6 +219,25 @@ SIM_TEST(StoredUsersTest, RulesChangeAUserOfTheUsersFileWithoutWideningIt) {
     EXPECT_EQ(refusals(), "010111") << rules;
   }
   EXPECT_TRUE(Accepts(*this, "shop new") && !Accepts(*this, "shop till"));
+}
+
+SIM_TEST(StoredUsersTest, TheDirectiveDecidesWhetherACertificateNamesAUserOfCommands) {
+  const auto set_field = [&](const char* field) {
+    const auto source = std::make_shared<service::Settings>(settings);
+    source->tls_client_ca = "ca.pem";
+    source->access.given.Set("tls-ca-cert-file", "ca.pem");
+    source->access.given.Set("tls-auth-clients-user", field);
+    access.source = source;
+    server->ReplaceAccess(access);
+  };
+  const auto user_of_certificate = [&] { return service().users.WithoutPassword("u")->name; };
+  set_field("cn");
+  Ask("ACL SETUSER u on");
+  set_field("off");
+  EXPECT_EQ(user_of_certificate(), "default");
+  set_field("cn");
+  Ask("ACL SETUSER u reset on");
+  EXPECT_EQ(user_of_certificate(), "u");
 }
 
 SIM_TEST(StoredUsersTest, DryRunGivesTheVerdictOfTheCommand) {

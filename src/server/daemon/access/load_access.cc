@@ -189,11 +189,8 @@ Status LoadConfiguredUsers(const Settings& settings, Access& access) {
   RETURN_IF_ERROR(AddDefaultUser(settings, access));
   if (!(settings.password_file + settings.password_hash).empty())
     access.outside_acl_file.insert("default");
-  // Unlike with tls-client-ca, a certificate from Redis's CA is by default no login for any user.
-  if (!settings.tls_client_ca.empty() &&
-      settings.tls_client_ca == settings.access.Get("tls-ca-cert-file")) {
-    for (service::User& user : access.users)
-      user.accepts_certificate = CertificatesNameUsers(settings);
+  if (const std::optional<bool> rule = CertificateRuleOf(settings)) {
+    for (service::User& user : access.users) user.accepts_certificate = *rule;
   }
   return AddRedisDefaultUser(settings, access);
 }
@@ -252,6 +249,13 @@ service::FirstChannels FirstChannelsOf(const service::AccessSettings& settings) 
 
 bool CertificatesNameUsers(const Settings& settings) {
   return settings.access.Get("tls-auth-clients-user") == "cn";
+}
+
+std::optional<bool> CertificateRuleOf(const Settings& settings) {
+  if (settings.tls_client_ca.empty() ||
+      settings.tls_client_ca != settings.access.Get("tls-ca-cert-file"))
+    return std::nullopt;
+  return CertificatesNameUsers(settings);
 }
 
 Result<Access> LoadAccess(const Settings& settings) {

@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "commands/clients/acl_parser.h"
+#include "daemon/access/load_access.h"
 #include "daemon/checked_file.h"
 #include "daemon/users/user_edits.h"
 #include "format/file_names.h"
@@ -137,6 +138,10 @@ void NodeUsers::NoteConfigured(const Access& access, UserDefinitions remembered)
 void NodeUsers::SetAccess(const Access& access) {
   access_ = std::make_shared<Access>(access);
   configured_ = ConfiguredUsersOf(access);
+  const std::optional<bool> rule =
+      access.source != nullptr ? CertificateRuleOf(*access.source) : std::nullopt;
+  // Without a previous plan, Publish compiles all users again.
+  if (std::exchange(certificate_rule_, rule) != rule) plan_.users.clear();
 }
 
 void NodeUsers::LookForReset() {
@@ -180,6 +185,13 @@ void NodeUsers::CheckForRestore(const service::UserRevision& found) {
       (configured_.definitions.empty()
            ? ""
            : "; those that the configuration lacks are turned off until ACL SETUSER NAME on"));
+}
+
+void NodeUsers::NoteEmptyMember() {
+  MutexLock lock(mu_);
+  if (cause_ != UserPlanCause::kRestore) return;
+  cause_ = UserPlanCause::kChange;
+  Publish(/*is_by_command=*/false);
 }
 
 void NodeUsers::Adopt(ReadUsers read) {
@@ -267,7 +279,11 @@ service::UserRef NodeUsers::Compile(const service::StoredUser& user) const {
     return same;
   }
   Result<service::User> compiled = service::UserOf(user);
-  if (compiled.ok()) return std::make_shared<service::User>(*std::move(compiled));
+  if (compiled.ok()) {
+    const auto other = std::make_shared<service::User>(*std::move(compiled));
+    other->accepts_certificate = certificate_rule_.value_or(other->accepts_certificate);
+    return other;
+  }
   service_.logger.Warning("a stored user is turned off, because this release cannot enforce " +
                           compiled.error().message());
   return std::make_shared<service::User>(service::User{.name = name, .is_enabled = false});

@@ -54,6 +54,8 @@ class NodeUsers {
   Status Open() EXCLUDES(mu_);
   // Puts a new configuration into force, and looks for the file RESET-USERS.
   void Configure(const Access& access) EXCLUDES(mu_);
+  // Notes that the node will get all its data from its cluster, so that they are no restored copy.
+  void NoteEmptyMember() EXCLUDES(mu_);
   void Adopt(ReadUsers read) EXCLUDES(mu_);
   // Ends or extends the lease of a node whose cluster has changed its version.
   void UpdateLease() EXCLUDES(mu_);
@@ -100,6 +102,7 @@ class NodeUsers {
 
   mutable Mutex mu_;
   std::shared_ptr<const Access> access_ GUARDED_BY(mu_);
+  std::optional<bool> certificate_rule_ GUARDED_BY(mu_);  // see CertificateRuleOf
   ConfiguredUsers configured_ GUARDED_BY(mu_);
   std::optional<UserDefinitions> remembered_ GUARDED_BY(mu_);
   UserPlanCause cause_ GUARDED_BY(mu_) = UserPlanCause::kChange;

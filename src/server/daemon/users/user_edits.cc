@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <filesystem>
 #include <optional>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -59,6 +60,19 @@ Status CheckUserCanBeSaved(const service::User& user, const service::Settings& s
   return service::InvalidArgument(
       "requirepass differs from the user 'default': remove it from the configuration, and send "
       "SIGHUP");
+}
+
+// The file has hashes, so the group gets no right that it lacked before.
+Status ReplaceAclFile(const std::filesystem::path& path, const std::string& text) {
+  using std::filesystem::perms;
+  std::error_code failure;
+  const perms lacked = perms::group_all & ~std::filesystem::status(path, failure).permissions();
+  RETURN_IF_ERROR(ReplaceFileDurably(PosixFileSystem(),
+                                     path.has_parent_path() ? path.parent_path().string() : ".",
+                                     path.filename().string(), text));
+  // A file system without permissions may refuse this.
+  std::filesystem::permissions(path, lacked, std::filesystem::perm_options::remove, failure);
+  return OkStatus();
 }
 
 }  // namespace
@@ -145,9 +159,7 @@ Result<Access> SaveUsers(const UserMap& users, const Access& access) {
   }
   ASSIGN_OR_RETURN(std::vector<service::User> saved,
                    service::ParseAclFile(text, service::FirstChannels::kNone));
-  RETURN_IF_ERROR(ReplaceFileDurably(PosixFileSystem(),
-                                     path.has_parent_path() ? path.parent_path().string() : ".",
-                                     path.filename().string(), text));
+  RETURN_IF_ERROR(ReplaceAclFile(path, text));
   Access next = access;
   std::erase_if(next.users, [&](const service::User& user) {
     return !access.outside_acl_file.contains(user.name) &&

@@ -61,8 +61,9 @@ service::UserUpdate UserUpdateOf(UserDraft& draft, const service::UserRevision& 
 
 // ---- starting and stopping ----------------------------------------------------------------------
 
-UserKeeper::UserKeeper(service::Service& service, net::Network& network)
-    : service_(service), network_(network) {}
+UserKeeper::UserKeeper(service::Service& service, net::Network& network,
+                       std::function<void(const Error&)> on_fatal)
+    : service_(service), network_(network), on_fatal_(std::move(on_fatal)) {}
 
 UserKeeper::Unconfirmed::Unconfirmed(service::Service& service, std::weak_ptr<UserRequest> waiting,
                                      const Stored& stored)
@@ -82,6 +83,10 @@ Status UserKeeper::Open() {
     lease_.emplace(service_, users_, std::move(timer));
   }
   RETURN_IF_ERROR(users_.Open());
+  return CheckPeerPort();
+}
+
+Status UserKeeper::CheckPeerPort() const {
   if (service_.cluster == nullptr) return OkStatus();
   const UserDraft draft = users_.Draft();
   // Without stored users, LoadAccess has made this check.
@@ -91,11 +96,18 @@ Status UserKeeper::Open() {
              : CheckPeersAreAuthenticated(draft.access->peers);
 }
 
-Status UserKeeper::PrepareToServe(bool has_directory) {
-  if (service_.cluster == nullptr) RETURN_IF_ERROR(ReadLatest());
-  // A node that gets its data from its cluster must not look like a restored copy after a crash.
-  if (has_directory) WarnOf(users_.Persist());
+Status UserKeeper::PrepareStandalone() {
+  RETURN_IF_ERROR(ReadLatest());
+  WarnOf(users_.Persist());
   return OkStatus();
+}
+
+// A node that gets its data from its cluster must not look like a restored copy after a crash, or
+// it would turn off the users of the whole cluster. Its file therefore precedes those data.
+void UserKeeper::PrepareMember() {
+  if (service_.shard().db.Current()->AppliedIndex() == 0) users_.NoteEmptyMember();
+  if (const Status persisted = users_.Persist(); !persisted.ok())
+    service_.logger.Warning("storing the users has failed: " + persisted.error().message());
 }
 
 Status UserKeeper::Start() {
@@ -147,6 +159,11 @@ std::shared_ptr<UserRequest> UserKeeper::TakeRequest() {
 }
 
 std::uint64_t UserKeeper::Step() {
+  // The users of a restored copy are unknown at the start, because no backup has the node's file.
+  if (users_.has_read() && !std::exchange(has_checked_peer_port_, true)) {
+    if (const Status guarded = CheckPeerPort(); !guarded.ok() && on_fatal_)
+      on_fatal_(guarded.error());
+  }
   const std::shared_ptr<UserRequest> request = TakeRequest();
   if (request != nullptr) {
     Run(request);

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
@@ -25,15 +26,19 @@ namespace beachdb::server {
 
 class UserKeeper final : public service::UserControl {
  public:
-  UserKeeper(service::Service& service, net::Network& network);
+  // `on_fatal` ends a node of a cluster (see ServerContext).
+  UserKeeper(service::Service& service, net::Network& network,
+             std::function<void(const Error&)> on_fatal);
   ~UserKeeper() override { Stop(); }
 
   // Puts the configured users into force, as far as they have changed, and stores them soon.
   void Configure(const Access& access);
   // Puts the node's last known users into force. Call it before the database is opened.
   Status Open();
-  // Call this once the database is open, and before any other thread uses it.
-  Status PrepareToServe(bool has_directory);
+  // A standalone server calls this once its database is open, and before other threads use it.
+  Status PrepareStandalone();
+  // A node of a cluster calls this once its own database is open, and before its Raft loop runs.
+  void PrepareMember();
   // REQUIRES: the server runs its commands.
   Status Start();
   void Stop() EXCLUDES(mu_);
@@ -60,6 +65,8 @@ class UserKeeper final : public service::UserControl {
   };
 
   void Wake();
+  // Returns an error if the users need a login, while anybody could join through the peer port.
+  Status CheckPeerPort() const;
   // Returns the time until the next step, in nanoseconds.
   std::uint64_t Step() EXCLUDES(mu_);
   std::shared_ptr<service::UserRequest> TakeRequest() EXCLUDES(mu_);
@@ -79,6 +86,7 @@ class UserKeeper final : public service::UserControl {
 
   service::Service& service_;
   net::Network& network_;
+  const std::function<void(const Error&)> on_fatal_;
   NodeUsers users_{service_, [this] { Wake(); }};
   // Open sets these two fields. A standalone server has no lease.
   std::unique_ptr<net::Poller> timer_;
@@ -89,8 +97,9 @@ class UserKeeper final : public service::UserControl {
   Mutex mu_;
   std::deque<std::weak_ptr<service::UserRequest>> requests_ GUARDED_BY(mu_);
 
-  // The thread uses the next two fields.
+  // The thread uses the next three fields.
   std::list<Unconfirmed> unconfirmed_;
+  bool has_checked_peer_port_ = false;
   std::uint64_t next_warning_at_ = 0;
   std::unique_ptr<net::Thread> thread_;
 };
