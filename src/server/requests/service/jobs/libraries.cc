@@ -80,6 +80,8 @@ struct JobMembers {
   bool has_class = false;
   bool has_args = false;
   bool has_jid = false;
+  bool has_retry = false;
+  bool has_queue = false;
   bool has_delivery_info = false;
   bool is_task = false;  // Celery's results and the replies to its remote control are no tasks.
   std::string_view delivery_tag;
@@ -90,6 +92,8 @@ void JobMembers::Note(std::ptrdiff_t depth, std::string_view name, std::string_v
   has_class = has_class || (depth == 1 && name == "class");
   has_args = has_args || (depth == 1 && name == "args");
   has_jid = has_jid || (depth == 1 && name == "jid");
+  has_retry = has_retry || (depth == 1 && name == "retry");
+  has_queue = has_queue || (depth == 1 && name == "queue");
   has_delivery_info = has_delivery_info || name == "delivery_info";
   is_task = is_task || name == "task" || name == "reply_to";
   if (name != "delivery_tag") return;
@@ -108,7 +112,9 @@ JobMembers JobMembersOf(std::string_view object) {
     return memmem(tail.data(), tail.size(), word.data(), word.size()) != nullptr ||
            (!is_small && memmem(head.data(), head.size(), word.data(), word.size()) != nullptr);
   };
-  if (!mentions("\"delivery_tag\"") && !mentions("\"class\"")) return members;
+  if (!mentions("\"delivery_tag\"") && !mentions("\"class\"") &&
+      (is_small || !mentions("\"retry\"")))
+    return members;
   const auto note = [&members](std::ptrdiff_t depth, std::string_view name, std::string_view rest) {
     members.Note(depth, name, rest);
     return !members.is_whole_task();
@@ -176,7 +182,11 @@ std::optional<std::uint64_t> RecordOfRq(Arguments args) {
 
 std::optional<ElementTraits> RecognizeSidekiq(const ExaminedElement& element) {
   const JobMembers& members = element.members;
-  if (!members.has_class || !members.has_args || !members.has_jid) return std::nullopt;
+  // A job that has failed may hide its class and jid between large arguments and a long error.
+  const bool begins_like_job =
+      element.bytes.size() > kExaminedBytes && members.has_retry && members.has_queue;
+  if (!members.has_args || !(begins_like_job || (members.has_class && members.has_jid)))
+    return std::nullopt;
   return ElementTraits{ElementKind::kJob};
 }
 

@@ -60,6 +60,17 @@ TEST(LibrariesTest, AJobOfAnySizeIsRecognizedWhereverTheExaminedPartsEnd) {
   }
 }
 
+// Sidekiq appends the error of a failed job, which can hide its class from both ends.
+TEST(LibrariesTest, AFailedJobOfSidekiqIsRecognizedBetweenLargeArgumentsAndALongError) {
+  const std::string large(kExaminedBytes, 'x');
+  const std::string job = R"({"retry":true,"queue":"default","args":[")" + large +
+                          R"("],"class":"Send","jid":"5f1d","error_message":")" + large + "\"}";
+  EXPECT_EQ(InList(job).kind, kJob);
+  EXPECT_EQ(Recognize("retry", types::Type::kSortedSet, job).kind, kJob);
+  EXPECT_EQ(InList(R"({"retry":true,"queue":"default","args":[]})").kind, kMessage);
+  EXPECT_EQ(InList(R"({"retry":true,"args":[")" + large + "\"]}").kind, kMessage);
+}
+
 TEST(LibrariesTest, TheMiddleOfALargeElementIsNotExamined) {
   const std::string padding = R"("pad":")" + std::string(kExaminedBytes, 'x') + '"';
   EXPECT_EQ(InList("{" + padding + R"(,"class":1,"args":2,)" + padding + "}").kind, kMessage);
