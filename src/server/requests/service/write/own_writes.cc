@@ -25,7 +25,10 @@ bool IsOutsideSnapshots(std::string_view key) {
 }  // namespace
 
 bool ChangesData(const CommandSpec* spec, std::span<const Change> changes) {
-  if (spec != nullptr && (spec->has(kServerOnly) || spec->name == "beach.sweep")) return false;
+  // A snapshot has the job of an open receipt, so it is outdated once that job is confirmed.
+  if (spec != nullptr && spec->name != "beach.confirm" &&
+      (spec->has(kServerOnly) || spec->name == "beach.sweep"))
+    return false;
   return std::ranges::any_of(changes, [](const Change& change) {
     return change.what != Change::What::kPublish && change.what != Change::What::kSync &&
            !change.is_cleanup && !IsOutsideSnapshots(change.key);

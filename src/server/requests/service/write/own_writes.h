@@ -23,8 +23,8 @@ inline constexpr std::string_view kOwnWriteKey =
     "\xff\xff"
     "cown";
 
-// Returns whether the changes of a command may alter what a snapshot holds. Returning or confirming
-// the jobs of a receipt on the server's own initiative does not count. `spec` may be null.
+// Returns whether the changes of a command may alter what a snapshot holds. Returning the jobs of a
+// receipt on the server's own initiative does not count. `spec` may be null.
 bool ChangesData(const CommandSpec* spec, std::span<const Change> changes);
 
 // Adds the record to a batch that is not empty, if Shard::marks_own_writes is set. Only the time
