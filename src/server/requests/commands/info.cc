@@ -163,7 +163,7 @@ std::string PersistenceLines(const Service& service, const Stats& stats) {
       "aof_last_write_status:{}\r\n{}",
       LoadingLines(service), saves.changes, saves.is_in_progress,
       tables_work && saves.consecutive_failures == 0 ? "ok" : "err",
-      saves.is_in_progress && service.settings.appendonly == kAppendOnlyYes,
+      saves.is_in_progress && service.saves->rewrites_append_only_files(),
       writes_work ? "ok" : "err", ArchiveInfoLines(shard));
 }
 

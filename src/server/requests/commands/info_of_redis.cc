@@ -144,10 +144,9 @@ void AddPersistenceFields(const Service& service, InfoLines& lines) {
   lines.Add("rdb_saves", service.metrics.info.Of(InfoCounters::Name::kSaves));
   lines.Add("rdb_last_load_keys_loaded", std::uint64_t{service.metrics.info.keys_loaded});
   lines.Add("rdb_last_load_keys_expired", std::uint64_t{service.metrics.info.keys_expired_at_load});
-  // With appendonly yes, each save also rewrites the append-only files.
+  const bool has_rewrites = service.saves->rewrites_append_only_files();
   const Saves::Report saves = service.saves->report();
-  const Saves::Report rewrites =
-      service.settings.appendonly == kAppendOnlyYes ? saves : Saves::Report();
+  const Saves::Report rewrites = has_rewrites ? saves : Saves::Report();
   const auto add_seconds = [&lines](const char* name, std::optional<std::uint64_t> seconds) {
     lines.Add(name, seconds ? static_cast<std::int64_t>(*seconds) : -1);
   };
@@ -157,9 +156,7 @@ void AddPersistenceFields(const Service& service, InfoLines& lines) {
   add_seconds("aof_current_rewrite_time_sec", rewrites.current_seconds);
   lines.Add("aof_last_bgrewrite_status", rewrites.consecutive_failures == 0 ? "ok" : "err");
   lines.Add("aof_rewrites_consecutive_failures", rewrites.consecutive_failures);
-  lines.Add("aof_rewrites", service.settings.appendonly == kAppendOnlyYes
-                                ? service.metrics.info.Of(InfoCounters::Name::kSaves)
-                                : 0);
+  lines.Add("aof_rewrites", has_rewrites ? service.metrics.info.Of(InfoCounters::Name::kSaves) : 0);
   lines.AddZeros({"current_cow_peak", "current_cow_size", "current_cow_size_age",
                   "current_fork_perc", "current_save_keys_processed", "current_save_keys_total",
                   "rdb_last_cow_size", "aof_last_cow_size", "module_fork_in_progress",

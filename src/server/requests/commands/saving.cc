@@ -54,10 +54,10 @@ Status BackgroundSave(Call& call) {
 }
 
 Status RewriteAppendOnlyFiles(Call& call) {
-  if (call.service.settings.appendonly != kAppendOnlyYes) {
+  if (!call.service.saves->rewrites_append_only_files()) {
     return InvalidArgument(
-        "the server writes append-only files only with appendonly yes: run "
-        "BGSAVE, and copy dbfilename");
+        "the server writes append-only files only with appendonly yes, and under Redis's name or "
+        "with a redis.conf: run BGSAVE, and copy dbfilename");
   }
   return StartBackgroundSave(call, "Background append only file rewriting started");
 }

@@ -62,7 +62,7 @@ bool Saves::SavesAtStop() const {
   // The other nodes go on writing, and a rolling restart must not wait for an export on each node.
   if (settings_.cluster != kClusterOff) return false;
   // Even with NOSAVE, Redis leaves all writes in its append-only files.
-  if (settings_.starts_like_redis && settings_.appendonly == kAppendOnlyYes) return true;
+  if (rewrites_append_only_files()) return true;
   return at_stop_ == AtStop::kDefault && !settings_.save_points.empty();
 }
 

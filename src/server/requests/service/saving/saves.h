@@ -56,6 +56,11 @@ class Saves {
   bool SavesAtStop() const EXCLUDES(mu_);
   bool is_asked_to_save_at_stop() const EXCLUDES(mu_);
   bool is_saving_at_stop() const EXCLUDES(mu_);
+  // Returns whether a save also replaces the append-only files. Without Redis's name or a
+  // redis.conf, appendonly only chooses the files to load.
+  bool rewrites_append_only_files() const {
+    return settings_.starts_like_redis && settings_.appendonly == kAppendOnlyYes;
+  }
 
   // ---- The saver uses these functions. ----
 
