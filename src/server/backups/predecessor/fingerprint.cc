@@ -52,11 +52,15 @@ Fingerprints FingerprintsOf(FileSystem& fs, const service::Settings& settings,
   if (folder.aof().empty()) return prints;
   // The files of a damaged manifest may still be new. Their load reports the damage.
   const Result<std::vector<std::string>> listed = PathsOfAof(fs, settings, folder);
-  for (const std::string& path : listed.ok() ? *listed : ListAppendOnlyFiles(fs, folder)) {
+  const std::vector<std::string> paths = listed.ok() ? *listed : ListAppendOnlyFiles(fs, folder);
+  for (const std::string& path : paths) {
     const std::string print = FingerprintOf(fs, path);
     if (!print.ends_with(" 0"))
       prints.append_only += (prints.append_only.empty() ? "" : " ") + print;
   }
+  // Without a preamble, Redis rewrites an empty keyspace as empty files, and those are a state too.
+  if (prints.append_only.empty() && !paths.empty())
+    prints.append_only = FingerprintOf(fs, paths.front());
   return prints;
 }
 

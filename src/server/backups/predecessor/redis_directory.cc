@@ -127,7 +127,7 @@ std::optional<Fingerprints> RedisDirectory::FilesWithAllWrites() const {
 
 bool RedisDirectory::HasAllWrites() const {
   const std::optional<Fingerprints> files = FilesWithAllWrites();
-  return files && !files->snapshot.empty() &&
+  return files && (!files->snapshot.empty() || settings_.dbfilename.empty()) &&
          (!keeps_append_only_files() || !files->append_only.empty());
 }
 
@@ -163,6 +163,8 @@ Status RedisDirectory::ProtectUnknownFiles() {
 Result<std::unique_ptr<File>> RedisDirectory::Begin() {
   if (!is_cluster()) node_.shard().marks_own_writes = 1;
   writes_base_ = keeps_append_only_files();
+  if (settings_.dbfilename.empty() && !writes_base_)
+    return service::InvalidArgument("dbfilename is empty: name a file, and restart");
   RETURN_IF_ERROR(ProtectUnknownFiles());
   if (writes_base_ && !is_blocked_) {
     ASSIGN_OR_RETURN(const RedisFolder folder,
@@ -186,21 +188,25 @@ Status RedisDirectory::Publish(std::unique_ptr<File> file, std::uint64_t seqno) 
 
 Status RedisDirectory::Replace(std::uint64_t seqno) {
   const std::string print = FingerprintOf(fs_, temporary_path());
-  const Fingerprints files{print, writes_base_ ? print : ""};
-  marker_.snapshots.insert(print);
+  // As in Redis, an empty dbfilename leaves only the append-only files.
+  const bool is_named = !settings_.dbfilename.empty();
+  const Fingerprints files{is_named ? print : "", writes_base_ ? print : ""};
+  if (is_named) marker_.snapshots.insert(print);
   if (writes_base_) marker_.append_only.insert(print);
   RETURN_IF_ERROR(WriteMarker());
   if (writes_base_)
     RETURN_IF_ERROR(AppendOnlyFolder(fs_, settings_).ReplaceWithBase(temporary_path()));
   // FAILPOINT: redis_snapshot_rename
-  RETURN_IF_ERROR(
-      Step("redis_snapshot_rename", [&] { return fs_.Rename(temporary_path(), snapshot_path()); }));
+  RETURN_IF_ERROR(Step("redis_snapshot_rename", [&] {
+    return is_named ? fs_.Rename(temporary_path(), snapshot_path())
+                    : RemoveTree(fs_, temporary_path());
+  }));
   // FAILPOINT: redis_directory_sync
   RETURN_IF_ERROR(SyncStep("redis_directory_sync",
                            [&] { return fs_.SyncDirectory(settings_.snapshot_dir()); }));
 
   // The save has succeeded. Without the remaining steps, the next start is only more cautious.
-  marker_.snapshots = {print};
+  if (is_named) marker_.snapshots = {print};
   if (writes_base_) marker_.append_only = {print};
   marker_.saved_at = node_.clock.WallMicros() / 1'000'000;
   Status noted = is_cluster() ? OkStatus() : WriteSavedPosition(fs_, settings_.dir, {seqno, files});
