@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import shlex
 import subprocess
 import threading
 import time
@@ -63,7 +64,7 @@ class VolumeTest(MigrationTest):
     def launch(self, is_redis: bool, options: str, volume: Path | None = None) -> VolumeServer:
         program = Path(os.environ[self.program])
         words = [program] if is_redis else [BIN / "beachd", program.name]
-        server = VolumeServer(words, volume or self.volume, options.split())
+        server = VolumeServer(words, volume or self.volume, shlex.split(options))
         self.addCleanup(server.kill)
         return server
 
@@ -216,7 +217,7 @@ class RestoreTest(VolumeTest):
         server("SAVE")
         server("SET", "a", 1)
         server.kill()
-        self.start(False, "--save").kill()
+        self.start(False, "--save").shut_down()  # A kill could precede the thread that writes the log.
         self.run_advice(Refusal(Path(server.socket + ".log").read_text()), "touch")
         self.assertEqual(self.start(False, "--save")("DBSIZE"), 0)
 
@@ -298,6 +299,46 @@ class RestoreTest(VolumeTest):
         source("INCR", "kept")
         source.shut_down()
         self.assertEqual(self.start(False, "")("GET", "kept"), b"2")
+
+    def test_a_job_that_was_confirmed_after_the_snapshot_does_not_go_back(self) -> None:
+        server = self.start(False, "--job-queues key:jobs")
+        server("RPUSH", "jobs", "job")
+        self.assertEqual(server("LPOP", "jobs"), b"job")
+        server("SAVE")
+        self.assertIsNone(server("LPOP", "jobs"))
+        wait_until("the job is confirmed", lambda: not server("BEACH.RECEIPTS", "LIST")[1])
+        server.shut_down()
+        self.assertEqual(self.start(True, "")("DBSIZE"), 0)
+
+    def test_append_only_files_that_redis_has_emptied_are_new(self) -> None:
+        options = "--appendonly yes --aof-use-rdb-preamble no --save"
+        server = self.start(False, options)
+        server("SET", "a", 1)
+        server.shut_down()
+        source = self.start(True, options)
+        source("FLUSHALL")
+        source("BGREWRITEAOF")
+        wait_until("the rewrite has ended", lambda: source.info("aof_rewrite_in_progress") == "0")
+        source.shut_down()
+        server = self.start(False, options)
+        self.assertEqual(server("DBSIZE"), 0)
+        server("SET", "b", 1)
+        server.kill()
+        self.assertEqual(self.start(False, options)("KEYS", "*"), [b"b"])
+
+    def test_a_server_that_leaves_the_append_only_files_alone_reports_no_rewrite(self) -> None:
+        self.start(True, "--appendonly yes").shut_down()
+        server = self.beachd("beachd", "--redis-dir", str(self.volume), "--appendonly", "yes")
+        with self.assertRaisesRegex(redis.ResponseError, "run BGSAVE"):
+            server("BGREWRITEAOF")
+        server("SAVE")
+        self.assertEqual(server.info("aof_rewrites"), "0")
+
+    def test_append_only_files_need_no_dbfilename(self) -> None:
+        for turn, is_redis in enumerate((True, False, False, True, False)):
+            server = self.start(is_redis, "--dbfilename '' --appendonly yes --save")
+            self.assertEqual(server("INCR", "turns"), turn + 1)
+            server.shut_down()
 
     def test_a_node_neither_replaces_nor_ignores_a_restored_snapshot(self) -> None:
         node = self.beachd_cluster()[0]
