@@ -108,6 +108,15 @@ void RemoteReadServer::Finish(const service::Pipeline& pipeline, RemoteReadResul
   origin.reads.erase(pipeline.origin.sequence);
 }
 
+std::uint64_t RemoteReadServer::NextStepAt() const {
+  std::uint64_t next = UINT64_MAX;
+  for (const service::PipelineRef& pipeline : awaits_time_) {
+    if (const std::uint64_t until = pipeline->evaluation.postponed_until; until != 0)
+      next = std::min(next, until);
+  }
+  return next;
+}
+
 void RemoteReadServer::Advance(std::vector<OutgoingMessage>& out) {
   for (service::PipelineRef& pipeline : completed_->Take()) {
     if (pipeline->abandoned()) continue;

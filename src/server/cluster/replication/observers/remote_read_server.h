@@ -28,6 +28,8 @@ class RemoteReadServer {
   void OnLinkChange(NodeId node);
   // Submits the reads that may run now, and appends the results of finished ones to `out`.
   void Advance(std::vector<OutgoingMessage>& out);
+  // Returns the monotonic time at which a postponed read needs Advance, or UINT64_MAX.
+  std::uint64_t NextStepAt() const;
 
  private:
   struct Origin {

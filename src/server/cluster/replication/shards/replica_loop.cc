@@ -1,5 +1,6 @@
 #include "replication/shards/replica_loop.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <variant>
@@ -33,12 +34,12 @@ std::uint64_t ReplicaLoop::Step() {
   EndIteration();
   if (has_ended()) return net::PoolTask::kNever;
   if (sleep_->is_asleep()) {
-    return context_.shared.loop_inbox.PrepareToSleep() ? sleep_->NextStepAt()
-                                                       : net::PoolTask::kAtOnce;
+    if (!context_.shared.loop_inbox.PrepareToSleep()) return net::PoolTask::kAtOnce;
+    return std::min(sleep_->NextStepAt(), reads_->NextStepAt());
   }
   const std::uint64_t nanos = raft_->PlanSleep();
   if (nanos == 0 || !context_.shared.loop_inbox.PrepareToSleep()) return net::PoolTask::kAtOnce;
-  return context_.Now() + nanos;
+  return std::min(context_.Now() + nanos, reads_->NextStepAt());
 }
 
 void ReplicaLoop::Begin() {
