@@ -100,16 +100,6 @@ def write_files(redis: str, folder: Path, section: Section, elements: int) -> in
         return int(client.call("DBSIZE"))
 
 
-def count_keys(client: Client) -> int:
-    """Scans the keys, because DBSIZE of beachd estimates beyond a million."""
-    cursor, count = b"0", 0
-    while True:
-        cursor, keys = client.call("SCAN", cursor, "COUNT", 10_000)
-        count += len(keys)
-        if cursor == b"0":
-            return count
-
-
 def measure(name: str, work: Path, arguments: argparse.Namespace) -> list[str]:
     section, files, copy = SECTIONS[name], work / name, work / "copy"
     keys = write_files(arguments.redis, files, section, arguments.elements)
@@ -122,7 +112,7 @@ def measure(name: str, work: Path, arguments: argparse.Namespace) -> list[str]:
                 await_idle([node], 600)
                 seconds.append(node.cpu_seconds())
                 if len(seconds) == 1:
-                    expect(f"the number of keys in {name}", count_keys(client), keys)
+                    expect(f"the number of keys in {name}", client.call("DBSIZE"), keys)
             shutil.rmtree(copy)
     size = sum(path.stat().st_size for path in files.rglob("*") if path.is_file())
     of_redis, of_beachd = (statistics.median(seconds) for seconds in times)

@@ -2,6 +2,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -197,6 +198,27 @@ SHARDED_TEST(SpanningTest, AFlushedScriptStaysFlushedOnEveryNode) {
   EXPECT_EQ(evalsha(5), "1");
   EXPECT_EQ(Ask(kOutsider, "SCRIPT FLUSH"), "OK");
   for (const ShardNumber shard : Leaves()) EXPECT_THAT(evalsha(shard), StartsWith("-NOSCRIPT"));
+}
+
+SHARDED_TEST(SpanningTest, DbSizeWaitsForAScanOfAnIdleShardOnAnotherNode) {
+  FormFixed();
+  for (const std::string& tag : TagsOfShards(4)) EXPECT_EQ(Ask(1, "SET " + tag + " 1"), "OK");
+  Pass(20'000);
+  std::vector<std::shared_ptr<const service::SharedKeyCount::Scan>> scans;
+  for (int i = 0; i < kOutsider; ++i) {
+    VisitReplicas(i, [&](service::Shard& replica) {
+      service::SharedKeyCount& shared = replica.latest_counts[0];
+      scans.push_back(shared.Decide(shared.NextNumber(), UINT64_MAX).own_scan);
+    });
+  }
+  RespClient client = Connect(kOutsider);
+  client.Send("DBSIZE");
+  Pass(100);
+  EXPECT_FALSE(client.HasReply());
+  scans.clear();
+  Pass(20);
+  EXPECT_TRUE(client.HasReply());
+  EXPECT_EQ(client.Read(), "4");
 }
 
 SHARDED_TEST(SpanningTest, InfoCountsTheKeysOfShardsOnOtherNodes) {

@@ -194,15 +194,9 @@ class UndoDrill:
             expect(f"the state of {key}", state, self._expected[key])
 
     def _count_keys(self, database: int) -> int:
-        """Counts with a scan, because DBSIZE only estimates a large number."""
         with Client(self._port) as client:
             client.call("SELECT", database)
-            cursor, count = b"0", 0
-            while True:
-                cursor, keys = client.call("SCAN", cursor, "COUNT", 10_000)
-                count += len(keys)
-                if cursor == b"0":
-                    return count
+            return int(client.call("DBSIZE"))
 
     def _await_archived(self, time_ms: int) -> None:
         def check() -> None:

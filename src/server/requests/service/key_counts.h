@@ -1,4 +1,4 @@
-// Counts or estimates the number of keys in each database, for INFO and DBSIZE.
+// Counts or estimates the number of keys in each database, for INFO and the status.
 //
 // A small database is counted on every call. A larger one is counted by one thread at a time, and
 // the result is cached for at least a second unless many writes occur. If a database is too large
@@ -35,7 +35,6 @@ struct KeyCount {
 
 class KeyCounts {
  public:
-  static constexpr std::uint64_t kKeysCountedMax = 1'000'000;
   // The effort matters only for a large database whose cached result is outdated.
   enum class Effort : std::uint8_t {
     kQuick,     // Returns the cached result, and estimates only if there is none.

@@ -4,6 +4,7 @@
 // Thread safety: thread-safe, except where a field says otherwise.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -22,6 +23,7 @@
 #include "service/key_counts.h"
 #include "service/session/held_snapshots.h"
 #include "service/settings.h"
+#include "service/shared_key_count.h"
 #include "service/status/health.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/stored_options.h"
@@ -119,6 +121,9 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // shard (see sharded/shared_state.h).
   RelaxedAtomic shared_changes;
   KeyCounts key_counts{*this};
+  // The scans of DBSIZE. A count after READONLY may hide a key before its expiry time is logged, so
+  // it cannot answer a linearizable call.
+  std::array<SharedKeyCount, kDatabases> latest_counts, stale_counts;
   // The Lua interpreters. The first script creates them, and only the sequencer uses them.
   std::shared_ptr<ScriptRuntime> scripts;
   ServedDb db;

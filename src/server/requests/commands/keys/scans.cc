@@ -16,6 +16,7 @@
 #include "routing/spanning_cursor.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/shared_key_count.h"
 
 namespace beachdb::service {
 namespace {
@@ -171,43 +172,53 @@ Status Scan(Call& call) {
   return call.RunInSlices(std::make_unique<FromCursor>(call, query.cursor, start));
 }
 
-// Implements DBSIZE by counting keys. It stops early and replies with an estimate after a million
-// keys, or once it has read both 10,000 keys and 256 MiB. On the sequencer it also stops after a
-// quarter of the work that a transaction may do, because it delays all other writers.
+// Counts the keys for DBSIZE, and passes the result to the calls that wait in `shared`. That is
+// null on the sequencer, whose count includes uncommitted writes.
 class CountKeys final : public KeyScan {
  public:
-  explicit CountKeys(Call& call)
-      : KeyScan(call.db(), call.command.database, {KeyRange()}, ScanOrder::kForward,
+  CountKeys(std::shared_ptr<Db> db, int database, SharedKeyCount* shared,
+            std::shared_ptr<const SharedKeyCount::Scan> scan)
+      : KeyScan(std::move(db), database, {KeyRange()}, ScanOrder::kForward,
                 types::ScanValues::kSkip),
-        work_end_(call.in_turn() ? call.work() + LongCommandWork(call.service.settings) / 4
-                                 : UINT64_MAX) {}
+        shared_(shared),
+        scan_(std::move(scan)) {}
 
  private:
-  Result<Step> Visit(Call& call, const types::Record& at) override {
-    if (keys_ + foreign_keys_ >= KeyCounts::kKeysCountedMax ||
-        (keys_ >= 10'000 && bytes_ >= 256u << 20) || call.work() > work_end_)
-      return Step::kStop;
+  Result<Step> Visit(Call& /*call*/, const types::Record& /*at*/) override {
     ++keys_;
-    bytes_ += at.key.size() + at.value.size();
     return Step::kNext;
   }
-  Step PassForeignKey(Call& /*call*/) override {
-    return keys_ + foreign_keys_++ < KeyCounts::kKeysCountedMax ? Step::kNext : Step::kStop;
-  }
-  Status Finish(Call& call, std::optional<std::string_view> next) override {
-    if (next) {
-      ASSIGN_OR_RETURN(keys_, call.shard().key_counts.Estimate(db(), call.command.database, keys_));
-    }
+  Status Finish(Call& call, std::optional<std::string_view> /*next*/) override {
+    // The scan ends early if its client has left.
+    if (shared_ != nullptr && !call.reply_unwanted()) shared_->Finish(*scan_, keys_);
     return call.ReplyInteger(static_cast<std::int64_t>(keys_));
   }
 
-  const std::uint64_t work_end_;
+  SharedKeyCount* const shared_;
+  const std::shared_ptr<const SharedKeyCount::Scan> scan_;
   std::uint64_t keys_ = 0;
-  std::uint64_t foreign_keys_ = 0;
-  std::uint64_t bytes_ = 0;
 };
 
-Status DbSize(Call& call) { return call.RunInSlices(std::make_unique<CountKeys>(call)); }
+Status DbSize(Call& call) {
+  const int database = call.command.database;
+  if (call.in_turn())
+    return call.RunInSlices(std::make_unique<CountKeys>(call.db(), database, nullptr, nullptr));
+  Shard& shard = call.shard();
+  SharedKeyCount& shared =
+      (call.pipeline.reads.latest ? shard.latest_counts : shard.stale_counts)[database];
+  std::uint64_t first_number = std::exchange(call.pipeline.evaluation.awaited_count, 0);
+  if (first_number == 0) first_number = shared.NextNumber();
+  const std::uint64_t now = call.service.clock.MonotonicNanos();
+  SharedKeyCount::Decision decision = shared.Decide(first_number, now);
+  if (decision.keys) return call.ReplyInteger(static_cast<std::int64_t>(*decision.keys));
+  if (decision.own_scan != nullptr) {
+    return call.RunInSlices(std::make_unique<CountKeys>(shard.db.Current(), database, &shared,
+                                                        std::move(decision.own_scan)));
+  }
+  // The pauses grow with the scan's age, so that many waiting calls cost little.
+  call.pipeline.evaluation.awaited_count = first_number;
+  return call.Postpone(kMillisecond + (now - std::min(now, decision.running_since)) / 8);
+}
 
 }  // namespace
 
@@ -247,8 +258,8 @@ std::span<const CommandRow> ScanCommands() {
         .route = kScan,
         .run = DbSize,
         .flags = kReadsAllKeys | kInMulti},
-       {.summary = "Counts the keys of the database, or estimates their number.",
-        .cost = "O(n) for n keys, up to a million",
+       {.summary = "Counts the keys of the database.",
+        .cost = "O(n) for n keys; overlapping calls share the work",
         .flags = kFastRead}},
   };
   return kCommands;
