@@ -1,5 +1,7 @@
 // Client-side caching: a client learns of every change to a value that it has read, and never
 // before the reply of that read.
+#include "service/notify/tracking.h"
+
 #include <string>
 #include <vector>
 
@@ -87,6 +89,17 @@ SIM_TEST(TrackingTest, AKeyIsInvalidatedWhenItExpires) {
   EXPECT_EQ(Pushes(*this, reader), Invalid("a"));
   Pass(300);
   EXPECT_EQ(Pushes(*this, broadcast), Invalid("a") + ", " + Invalid("new") + ", " + Invalid("old"));
+}
+
+SIM_TEST(TrackingTest, ABroadcastReportsTheExpiryOfAKeyThatAnotherConnectionHasRead) {
+  EXPECT_EQ(Ask("SET session:a 1 PX 300\nSET other 1 PX 300"), "OK, OK");
+  RespClient listener = ConnectTracking(*this, "BCAST PREFIX session:");
+  EXPECT_EQ(Ask("MGET session:a other"), R"(["1" "1"])");
+  EXPECT_EQ(service().tracking->counts().keys, 1u);
+  Pass(250);
+  EXPECT_EQ(Pushes(*this, listener), "");
+  Pass(60);
+  EXPECT_EQ(Pushes(*this, listener), Invalid("session:a"));
 }
 
 SIM_TEST(TrackingTest, AKeyStaysTrackedAfterAWriteThatNoLoopHides) {

@@ -74,6 +74,8 @@ bool IsExtendedMetadata(const Result<Found>& value) {
 // Tells client-side caching when a key that the command has read expires.
 void NoteExpiryOfRead(const Call& call, std::string_view key, std::uint64_t expires_at_ms) {
   Pipeline& pipeline = call.pipeline;
+  if (call.service.tracking->has_prefixes() && IsCacheable(*call.command.spec))
+    call.service.tracking->NoteExpiryUnderPrefixes(key, expires_at_ms);
   if ((pipeline.client.tracker == nullptr && !pipeline.is_forwarded()) ||
       !IsCacheable(*call.command.spec))
     return;

@@ -34,6 +34,7 @@ void Tracking::Add(Tracker& tracker, bool no_loop, const Prefixes& prefixes) {
     prefixes_[prefix].trackers[tracker.number_] = &tracker;
     wants_more = wanted_.AddPrefix(prefix) || wants_more;
   }
+  prefix_count_ = prefixes_.size();
   if (!wants_more) return;
   const MutexUnlock unlock(mu_);
   service_.WakeObservers();
@@ -46,6 +47,7 @@ void Tracking::Remove(Tracker& tracker, const Prefixes& prefixes) {
     prefix->second.trackers.erase(tracker.number_);
     if (prefix->second.trackers.empty()) prefixes_.erase(prefix);
   }
+  prefix_count_ = prefixes_.size();
   tracker.pending_.clear();
   if (trackers_.erase(std::exchange(tracker.number_, 0)) > 0 && --tracker_count_ == 0)
     DiscardTable();
@@ -104,6 +106,26 @@ Invalidations Tracking::Take(Tracker& tracker) {
 
 // ---- reads --------------------------------------------------------------------------------------
 
+template <typename Visit>
+bool Tracking::VisitPrefixesOf(std::string_view key, const Visit& visit) {
+  bool has_prefix = false;
+  // Visit the prefixes of the key from the longest to the shortest. All prefixes that are still to
+  // be visited are prefixes of `rest`.
+  std::string_view rest = key;
+  for (auto at = prefixes_.upper_bound(rest); at != prefixes_.begin();) {
+    auto& [name, prefix] = *--at;
+    if (rest.starts_with(name)) {
+      has_prefix = true;
+      visit(name, prefix);
+      continue;
+    }
+    const auto differs = std::mismatch(rest.begin(), rest.end(), name.begin(), name.end()).first;
+    rest = rest.substr(0, static_cast<std::size_t>(differs - rest.begin()));
+    at = prefixes_.upper_bound(rest);
+  }
+  return has_prefix;
+}
+
 void Tracking::NoteRead(const Tracker& tracker, std::string_view stored) {
   if (tracker.broadcast_) return;
   MutexLock lock(mu_);
@@ -121,6 +143,14 @@ void Tracking::NoteExpiry(const Tracker& tracker, std::string_view stored,
   MutexLock lock(mu_);
   // If a registered key has left the table, its invalidation is already in the tracker's queue.
   if (tracker.number_ == 0 || (!tracker.broadcast_ && !table_.contains(key))) return;
+  table_.NoteExpiry(key, expires_at_ms);
+  FinishChange();
+}
+
+void Tracking::NoteExpiryUnderPrefixes(std::string_view stored, std::uint64_t expires_at_ms) {
+  const std::string_view key = ClientKey(stored);
+  MutexLock lock(mu_);
+  if (!VisitPrefixesOf(key, [](const std::string& /*name*/, Prefix& /*prefix*/) {})) return;
   table_.NoteExpiry(key, expires_at_ms);
   FinishChange();
 }
@@ -149,30 +179,17 @@ std::uint64_t Tracking::InvalidateReaders(std::string_view key, std::uint64_t wr
 }
 
 bool Tracking::AddToPrefixes(std::string_view key, std::uint64_t writer) {
-  bool has_prefix = false;
-  // Visit the prefixes of the key from the longest to the shortest. All prefixes that are still to
-  // be visited are prefixes of `rest`.
-  std::string_view rest = key;
-  for (auto at = prefixes_.upper_bound(rest); at != prefixes_.begin();) {
-    auto& [name, prefix] = *--at;
-    if (!rest.starts_with(name)) {
-      const auto differs = std::mismatch(rest.begin(), rest.end(), name.begin(), name.end()).first;
-      rest = rest.substr(0, static_cast<std::size_t>(differs - rest.begin()));
-      at = prefixes_.upper_bound(rest);
-      continue;
-    }
-    has_prefix = true;
+  return VisitPrefixesOf(key, [&](const std::string& name, Prefix& prefix) REQUIRES(mu_) {
     if (prefix.unsent == nullptr) {
       prefix.unsent = std::make_shared<Invalidation>(service_.memory);
       prefixes_with_unsent_.push_back(name);
     } else if (prefix.unsent->keys.empty()) {
-      continue;  // The message has grown too large, and now invalidates all keys.
+      return;  // The message has grown too large, and now invalidates all keys.
     }
     prefix.unsent->Add(key, writer);
     if (prefix.unsent->charge.bytes() > QueueBytesMax())
       prefix.unsent = std::make_shared<Invalidation>(service_.memory);
-  }
-  return has_prefix;
+  });
 }
 
 void Tracking::SendPrefixMessages() {

@@ -139,6 +139,10 @@ class Tracking {
   // Records the expiry time that a read of a registered key has found.
   void NoteExpiry(const Tracker& tracker, std::string_view stored, std::uint64_t expires_at_ms)
       EXCLUDES(mu_);
+  // Works like NoteExpiry for any client's read, if a BCAST client has a prefix of the key. That
+  // client may cache the values that its other connections read.
+  void NoteExpiryUnderPrefixes(std::string_view stored, std::uint64_t expires_at_ms) EXCLUDES(mu_);
+  bool has_prefixes() const { return prefix_count_ != 0; }
   // Queue an invalidation of one key or of all keys, only for this tracker.
   void InvalidateKeyFor(Tracker& tracker, std::string_view stored) EXCLUDES(mu_);
   void InvalidateAllFor(Tracker& tracker) EXCLUDES(mu_);
@@ -179,6 +183,10 @@ class Tracking {
   // Removes the key from the table and notifies its readers. A NOLOOP reader that is the `writer`
   // is not notified, and stays registered. Returns the key's expiry time.
   std::uint64_t InvalidateReaders(std::string_view key, std::uint64_t writer) REQUIRES(mu_);
+  // Calls `visit` with each entry of `prefixes_` that the key starts with. Returns whether there is
+  // any.
+  template <typename Visit>
+  bool VisitPrefixesOf(std::string_view key, const Visit& visit) REQUIRES(mu_);
   // Adds the key to the next message of each prefix that it has. Returns whether it has any.
   bool AddToPrefixes(std::string_view key, std::uint64_t writer) REQUIRES(mu_);
   void SendPrefixMessages() REQUIRES(mu_);
@@ -189,6 +197,7 @@ class Tracking {
 
   Service& service_;
   std::atomic<std::size_t> tracker_count_{0};
+  RelaxedAtomic prefix_count_;  // the size of `prefixes_`
   // NanosUntilDue reads these copies of the table's state without the lock.
   RelaxedAtomic key_count_, table_bytes_;
   RelaxedAtomic due_ms_ = TrackedKeys::kNever;
