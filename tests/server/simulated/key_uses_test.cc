@@ -1,4 +1,5 @@
 // Checks which requests count as uses of a key, as OBJECT IDLETIME and OBJECT FREQ show them.
+#include <algorithm>
 #include <string>
 
 #include <fmt/format.h>
@@ -21,12 +22,27 @@ std::string IdleTimeAfter(SimServer& sim, const std::string& lines,
 
 SIM_TEST(KeyUsesTest, TheFirstQuestionStartsTheTracking) {
   EXPECT_EQ(Ask("SET k 1\nOBJECT IDLETIME absent\nOBJECT FREQ absent"), "OK, nil, nil");
-  EXPECT_THAT(Ask("OBJECT FREQ k"), HasSubstr("policy is not selected"));
   Pass(5000);
   EXPECT_FALSE(service().accesses->is_on());
   EXPECT_EQ(Ask("OBJECT IDLETIME k"), "0");
   Pass(3100);
   EXPECT_EQ(Ask("OBJECT IDLETIME k\nSTRLEN k\nOBJECT IDLETIME k"), "3, 1, 0");
+}
+
+SIM_TEST(KeyUsesTest, HotKeysAreFoundInADatabaseThatIsNoCache) {
+  ASSERT_EQ(Ask("CONFIG SET maxmemory-databases 1"), "OK");
+  for (const std::string policy : {"noeviction", "allkeys-lru", "allkeys-lfu"}) {
+    const std::string hot = "hot-" + policy;
+    ASSERT_EQ(Ask("CONFIG SET maxmemory-policy " + policy + "\nMSET cold 1 " + hot + " 1"),
+              "OK, OK");
+    const int before = std::stoi(Ask("OBJECT FREQ " + hot));
+    RespClient client = Connect();
+    for (int i = 0; i < 500; ++i, Pass()) client.Ask("GET " + hot);
+    EXPECT_GT(std::stoi(Ask("OBJECT FREQ " + hot)), std::max(before, 9)) << policy;
+    EXPECT_LT(std::stoi(Ask("OBJECT FREQ cold")), 9) << policy;
+  }
+  EXPECT_THAT(Ask("CONFIG SET maxmemory-policy allkeys-lrm\nOBJECT FREQ cold"),
+              HasSubstr("reads are not counted"));
 }
 
 SIM_TEST(KeyUsesTest, ReadsAndWritesCountButInspectionsDoNot) {

@@ -486,7 +486,7 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
      .arity = 3,
      .flags = kDocReads,
      .syntax = "key",
-     .summary = "Returns the logarithmic count of uses that an LFU policy keeps.",
+     .summary = "Returns the logarithmic count of the recent uses of the key.",
      .key_flags = kInspectsKey},
     {.command = "object", .name = "help", .arity = 2, .summary = kHelpSummary},
     {.command = "pubsub",

@@ -184,12 +184,10 @@ Status ReplyIdleTime(Call& call, std::string_view key) {
 }
 
 Status ReplyFrequency(Call& call, std::string_view key) {
-  const AccessTable& table = *call.service.accesses;
-  if (table.order() != AccessOrder::kFrequency || !table.Tracks(DatabaseOf(key))) {
-    return InvalidArgument(
-        "An LFU maxmemory policy is not selected for this database; set maxmemory-policy to "
-        "allkeys-lfu or volatile-lfu, and check maxmemory-databases");
-  }
+  AccessTable& table = *call.service.accesses;
+  if (table.order() == AccessOrder::kLastWrite)
+    return InvalidArgument("An LRM maxmemory policy is selected, so reads are not counted");
+  table.Request(static_cast<std::uint16_t>(1u << DatabaseOf(key)));
   return call.ReplyInteger(
       table.FrequencyOf(AccessTable::HashOf(key), call.service.clock.MonotonicNanos()));
 }

@@ -139,7 +139,7 @@ std::optional<AccessTable::Warmth> AccessTable::Note(std::uint64_t hash, Use use
   const Place place = Locate(hash, tick);
   std::uint8_t frequency = place.has_key ? place.cell.FrequencyAt(tick) : kNewKeyFrequency;
   const bool counts = use == Use::kRead || (use == Use::kWrite && place.has_key);
-  if (counts && order_ == AccessOrder::kFrequency)
+  if (counts && (order_ == AccessOrder::kFrequency || requested_ != 0))
     frequency = RaiseFrequency(frequency, hash ^ now ^ std::rotl(salt, 32));
   // The cell may be that of a deleted key, whose decay must not count against the new key.
   if (use != Use::kRead) frequency = std::max(frequency, kNewKeyFrequency);

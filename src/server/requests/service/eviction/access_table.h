@@ -1,5 +1,5 @@
 // Remembers when and how often the keys of a node were used, in a sixteenth of the option `memory`.
-// Nothing is allocated until a policy or OBJECT IDLETIME needs the table, and nothing is stored.
+// Nothing is allocated until a policy or OBJECT needs the table, and nothing is stored.
 //
 // A key's hash selects a bucket of eight cells, which is one cache line. A new key replaces the
 // coldest key of a full bucket, so a crowded table keeps the warmest keys. A cell has 64 bits:
@@ -59,7 +59,7 @@ class AccessTable {
 
   // Sets the order of the policy, and the databases that it ranks, with one bit for each.
   void Configure(AccessOrder order, std::uint16_t databases) EXCLUDES(mu_);
-  // Tracks these databases from now on, whatever the policy, for OBJECT IDLETIME.
+  // Tracks these databases from now on, whatever the policy, for OBJECT IDLETIME and FREQ.
   void Request(std::uint16_t databases) EXCLUDES(mu_);
 
   AccessOrder order() const { return order_; }
