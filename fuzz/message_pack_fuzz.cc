@@ -15,6 +15,7 @@ using namespace beachdb;
 class IdleHost final : public scripts::Host {
  public:
   Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
+  Status ClaimMemory(std::size_t /*bytes*/) override { return OkStatus(); }
   Status RunCommand(protocol::Arguments /*args*/, protocol::Reply& /*reply*/) override {
     return Error(Code::kNotSupported, "there are no commands");
   }

@@ -17,6 +17,20 @@ std::string Eval(const std::string& script, const std::string& rest = "0") {
 
 constexpr const char* kReturnOne = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
 
+SIM_TEST(ScriptsTest, TheRunningScriptsOfANodeShareOneLimitOnMemory) {
+  settings.script_memory = 4u << 20;
+  const std::string large = Eval(
+      "redis.call('INCR', 'runs') local rows = {} "
+      "for i = 1, 20 do rows[i] = i .. string.rep('x', 100000) end return #rows");
+  constexpr std::uint64_t kOfOtherShards = 7u << 20;
+  service().running_script_bytes += kOfOtherShards;
+  EXPECT_THAT(Ask(large), StartsWith("-TRYAGAIN the running scripts"));
+  EXPECT_EQ(Ask(Eval("return redis.call('EXISTS', 'runs')")), "0");
+  service().running_script_bytes -= kOfOtherShards;
+  EXPECT_EQ(Ask(large), "20");
+  EXPECT_EQ(service().running_script_bytes, 0u);
+}
+
 SIM_TEST(ScriptsTest, APowerCutLeavesAllOrNoneOfAScript) {
   const std::string increment = Eval("redis.call('INCR', 'a') return redis.call('INCR', 'b')");
   bool was_lost = false, was_acknowledged = false;

@@ -34,6 +34,15 @@ bool Context::Admits(std::size_t more) {
     StopForMemory();
     return must_allocate;
   }
+  // A run that has stopped needs no claim, because Stop has limited its growth.
+  if (bytes_ + more > claim_at_ && !stop_) {
+    const std::size_t claim = std::max(bytes_ + more - claim_at_, kClaimBytes);
+    if (const Status claimed = host->ClaimMemory(claim); !claimed.ok()) {
+      Stop(claimed.error());
+      return must_allocate;
+    }
+    claim_at_ += claim;
+  }
   if (bytes_ + more > collect_at_ && collected_state != nullptr)
     lua_requestgc(collected_state, CollectIfNeeded);
   // Counting allocations bounds every library function whose time is proportional to its result.
@@ -52,6 +61,7 @@ void Context::Begin(Host& run_host, std::size_t memory_max) {
   memory_max_ = memory_max;
   bytes_max_ = bytes_ + memory_max;
   refuse_at_ = bytes_max_ + memory_max;
+  claim_at_ = bytes_ + kClaimBytes;
   NoteCollection();
 }
 

@@ -91,6 +91,9 @@ class Context {
  private:
   static constexpr std::uint64_t kReportWork = 16u << 10;
 
+  // A run may grow by this much without a claim, and then claims at least as much at a time.
+  static constexpr std::size_t kClaimBytes = 256u << 10;
+
   bool Admits(std::size_t more);
 
   std::optional<Error> stop_;
@@ -99,6 +102,7 @@ class Context {
   std::size_t bytes_max_ = SIZE_MAX;
   std::size_t refuse_at_ = SIZE_MAX;
   std::size_t collect_at_ = SIZE_MAX;
+  std::size_t claim_at_ = 0;
   std::size_t memory_max_ = 0;
   bool has_refused_ = false;
 };

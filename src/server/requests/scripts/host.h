@@ -1,6 +1,7 @@
 // The interface through which a running script reaches the server.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -20,6 +21,8 @@ class Host {
   // Counts the interpreter's work, at roughly one unit per nanosecond. An error ends the script,
   // and the script cannot catch it.
   virtual Status Spend(std::uint64_t units) = 0;
+  // Claims `bytes` more memory until the script has ended. An error ends it at once.
+  virtual Status ClaimMemory(std::size_t bytes) = 0;
   // Runs a command and writes its reply, which may be an error reply. A returned error ends the
   // script, and the script cannot catch it. REQUIRES: `args` is not empty.
   virtual Status RunCommand(protocol::Arguments args, protocol::Reply& reply) = 0;

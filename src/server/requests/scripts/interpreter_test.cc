@@ -24,6 +24,7 @@ class InterpreterTest : public testing::Test, public Host {
     work_ += units;
     return work_ <= work_max_ ? OkStatus() : Error(Code::kNotSupported, "too much work");
   }
+  Status ClaimMemory(std::size_t /*bytes*/) override { return OkStatus(); }
   Status RunCommand(protocol::Arguments args, protocol::Reply& reply) override {
     ++commands_;
     if (args[0] == "cold") return Error(Code::kBusy, "not in memory");

@@ -186,6 +186,8 @@ struct Service {
   LedShards led_shards;
   RelaxedAtomic script_runtimes;  // the number of shards that have Lua interpreters
   RelaxedAtomic script_bytes;     // the memory of those interpreters
+  // The further memory that the running scripts of all shards have claimed.
+  std::atomic<std::uint64_t> running_script_bytes{0};
   ShardAudit shard_audit{commands};
 
  private:

@@ -42,6 +42,11 @@ ScriptCall::ScriptCall(Call& call)
       reply_mark_(call.reply.mark()),
       database_(call.command.database) {}
 
+ScriptCall::~ScriptCall() {
+  runtime_.Release();
+  if (claimed_bytes_ != 0) call_.service.running_script_bytes -= claimed_bytes_;
+}
+
 Result<scripts::Invocation> ScriptCall::Prepare(scripts::Writes writes, std::int64_t key_count) {
   const bool only_reads = call_.command.spec->has(kOnlyReads);
   if (only_reads && writes == scripts::Writes::kYes)
@@ -85,6 +90,19 @@ Status ScriptCall::Spend(std::uint64_t units) {
                fmt::format("ERR the script ran for more than {} ms (script-time), and its writes "
                            "were undone: split it, or raise that option",
                            nanos_max / kMillisecond));
+}
+
+// The scripts of all shards together may have the memory that one script and its garbage may have.
+// A script that runs alone meets only its own limit, so a retry can succeed.
+Status ScriptCall::ClaimMemory(std::size_t bytes) {
+  claimed_bytes_ += bytes;
+  const std::uint64_t of_all = call_.service.running_script_bytes += bytes;
+  const std::uint64_t bytes_max = 2 * call_.service.settings.script_memory;
+  if (of_all == claimed_bytes_ || of_all <= bytes_max) return OkStatus();
+  return TryAgain("the running scripts of this node's shards need more than " +
+                  FormatBytes(bytes_max) +
+                  " (twice script-memory), so the writes of this one were undone; retry, or raise "
+                  "that option");
 }
 
 Status ScriptCall::CheckCallable(const CommandSpec& spec, Arguments args) const {

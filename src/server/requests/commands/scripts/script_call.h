@@ -15,13 +15,13 @@
 namespace beachdb::service {
 
 // Holds the user's interpreter for one command, and is the host of the script that it runs. It
-// decides which commands the script may call, runs them, and enforces the limits on work and time.
+// decides which commands the script may call, runs them, and enforces the limits of the server.
 class ScriptCall final : public scripts::Host {
  public:
   explicit ScriptCall(Call& call);
   ScriptCall(const ScriptCall&) = delete;
   ScriptCall& operator=(const ScriptCall&) = delete;
-  ~ScriptCall() override { runtime_.Release(); }
+  ~ScriptCall() override;
 
   scripts::Interpreter& interpreter() { return interpreter_; }
   // Returns an invocation without keys and arguments.
@@ -33,6 +33,7 @@ class ScriptCall final : public scripts::Host {
   Status Finish(const Result<scripts::Outcome>& outcome);
 
   Status Spend(std::uint64_t units) override;
+  Status ClaimMemory(std::size_t bytes) override;
   Status RunCommand(Arguments args, protocol::Reply& reply) override;
   Result<bool> MayRun(Arguments args) override;
   void Log(scripts::Severity severity, std::string_view line) override;
@@ -53,6 +54,7 @@ class ScriptCall final : public scripts::Host {
   const std::size_t reply_mark_;
   std::uint8_t database_;  // SELECT changes it for this script only.
   std::optional<std::uint64_t> time_micros_;
+  std::uint64_t claimed_bytes_ = 0;
   bool may_write_ = true;
   std::vector<std::string_view> keys_;
 };
