@@ -34,7 +34,7 @@ struct Differences {
 // Returns the record as `beach scan` would print it, marked with `side`. `side` is '-' for the
 // first database and '+' for the second.
 Result<std::string> ToLine(ScanFormat format, char side, const Records& at) {
-  ASSIGN_OR_RETURN(const std::string line, ToLine(format, at));
+  ASSIGN_OR_RETURN(const std::string line, ToLine(format, at, /*now_ms=*/0));
   switch (format) {
     case ScanFormat::kText:
       return fmt::format("{} {}", side, line);

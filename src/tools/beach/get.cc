@@ -1,9 +1,11 @@
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "base/json_object.h"
 #include "base/try.h"
+#include "io/clock.h"
 #include "text/encodings.h"
 #include "tools/beach/collection_text.h"
 #include "tools/beach/database.h"
@@ -13,26 +15,32 @@
 namespace beachdb::tools {
 namespace {
 
-// Prints the collection under `key`, and returns false if the key holds no collection.
-Result<bool> PrintIfCollection(const Common& common, const GetArguments& arguments, DatabaseUse& db,
-                               const std::string& key, Console& console) {
+enum class Printed : std::uint8_t { kNoCollection, kExpired, kCollection };
+
+// Prints the collection under `key`, if the key holds one that has not expired.
+Result<Printed> PrintIfCollection(const Common& common, const GetArguments& arguments,
+                                  DatabaseUse& db, const std::string& key, Console& console) {
   const Records at = db.WalkKey(key);
   RETURN_IF_ERROR(at.status());
-  if (!at.Valid() || !at.is_collection()) return false;
-  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+  if (!at.Valid()) return Printed::kExpired;
+  if (!at.is_collection()) return Printed::kNoCollection;
+  const std::uint64_t now_ms = SystemClock().WallMicros() / 1000;
+  ASSIGN_OR_RETURN(const ShownCollection shown, ShownCollection::Open(at, now_ms));
+  if (!shown.exists()) return Printed::kExpired;
+  const types::Collection& collection = shown.stored;
   if (arguments.raw && !common.json && collection.metadata.type == types::Type::kJson) {
     RETURN_IF_ERROR(types::VisitContents(collection, [&](types::Row text) {
       console.Write(text[0]);
       return true;
     }));
-    return true;
+    return Printed::kCollection;
   }
   if (arguments.raw && !common.json) {
     return AboutCollection(
         key, {Code::kInvalidArgument, "--raw prints only strings: leave it out, or use --json"});
   }
-  RETURN_IF_ERROR(PrintCollection(common, collection, console));
-  return true;
+  RETURN_IF_ERROR(PrintCollection(common, shown, console));
+  return Printed::kCollection;
 }
 
 }  // namespace
@@ -46,8 +54,9 @@ Outcome Get(const Common& common, const GetArguments& arguments, Console& consol
       got.ok() ? common.remote == nullptr && got->has_value() && types::TypeOfMetadata(**got)
                : got.error().message().starts_with("WRONGTYPE");
   if (may_be_collection) {
-    ASSIGN_OR_RETURN(const bool printed, PrintIfCollection(common, arguments, db, key, console));
-    if (printed) {
+    ASSIGN_OR_RETURN(const Printed printed, PrintIfCollection(common, arguments, db, key, console));
+    if (printed == Printed::kExpired) got = std::optional<std::string>();
+    if (printed == Printed::kCollection) {
       RETURN_IF_ERROR(db.Close());
       return kExitDone;
     }

@@ -25,10 +25,11 @@ Result<IteratorOptions> OptionsOf(const Common& common, const ScanArguments& arg
   return options;
 }
 
-Result<std::string> ToLine(ScanFormat format, const Records& at) {
+Result<std::string> ToLine(ScanFormat format, const Records& at, std::uint64_t now_ms) {
   if (at.is_collection()) {
-    ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-    return CollectionPreview(format, collection);
+    ASSIGN_OR_RETURN(const ShownCollection shown, ShownCollection::Open(at, now_ms));
+    if (!shown.exists()) return Error(Code::kConflict, "all fields of the hash have expired");
+    return CollectionPreview(format, shown);
   }
   const std::string_view key = at.key();
   const std::string_view value = at.value();

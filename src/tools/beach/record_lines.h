@@ -1,6 +1,7 @@
 // Helpers that scan, count and diff share to select records and to format them as lines.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "beachdb/db.h"
@@ -22,7 +23,8 @@ Result<IteratorOptions> OptionsOf(const Common& common, const ScanArguments& arg
 
 // Formats the current record as one line of output, without a trailing newline. Fails with
 // kInvalidArgument if the format is CSV and the record contains binary data, or if the format
-// cannot show a collection.
-Result<std::string> ToLine(ScanFormat format, const Records& at);
+// cannot show a collection. It omits the fields of a hash that have expired at `now_ms`, and fails
+// with kConflict if none remains.
+Result<std::string> ToLine(ScanFormat format, const Records& at, std::uint64_t now_ms);
 
 }  // namespace beachdb::tools

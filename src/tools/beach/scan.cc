@@ -5,6 +5,7 @@
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "io/clock.h"
 #include "text/csv_text.h"
 #include "text/numbers.h"
 #include "tools/beach/database.h"
@@ -18,9 +19,10 @@ namespace {
 Status PrintRecords(Records& it, const ScanArguments& arguments, ScanFormat format,
                     Console& console) {
   if (format == ScanFormat::kCsv) console.WriteLine(kCsvHeader);
+  const std::uint64_t now_ms = SystemClock().WallMicros() / 1000;
   std::uint64_t shown = 0;
   for (; it.Valid(); it.Next()) {
-    Result<std::string> formatted = ToLine(format, it);
+    Result<std::string> formatted = ToLine(format, it, now_ms);
     if (!formatted.ok() && formatted.error().code() == Code::kConflict) continue;  // It expired.
     ASSIGN_OR_RETURN(const std::string line, std::move(formatted));
     if (shown == 0 && format == ScanFormat::kTsv && !console.out_is_terminal()) {

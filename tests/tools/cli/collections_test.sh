@@ -153,4 +153,19 @@ beach --db long export long.batches --format batches > /dev/null
 check "and loaded into a server" "loaded 4 records*" remote --select 3 load long.batches
 check_same "without a change" long_names 2 == long_names 3
 
+# The server is gone before it can remove the fields.
+stop_beachd
+start_beachd log --dir expiring
+cli > /dev/null << EOF
+HSET session user ada
+HSETEX session PX 3000 FIELDS 1 token abc
+HSETEX visit PX 3000 FIELDS 1 page home
+SET witness 1 PX 3000
+EOF
+stop_beachd KILL || true
+while beach --db expiring get witness &> /dev/null; do sleep 0.1; done
+check "get omits an expired field" "hash of 1 element user  ada" beach --db expiring get session
+check "and a hash whose fields have all expired" "*no such key*<exit 1>" beach --db expiring get visit
+check "and so does scan" "session  (hash of 1 element) user ada" beach --db expiring scan
+
 [ "$failures" = 0 ]
