@@ -108,7 +108,7 @@ void Connection::Receive() {
     session_.dialect = Dialect::kNative;
   in_.append(loop_.bytes.data(), *got);
   needs_input_ = false;
-  session_.activity().received_at = loop_.now;
+  session_.activity().NoteReceived(*got, loop_.now);
   service_.metrics.bytes_received.Add(*got);
   service_.metrics.info.Add(service::InfoCounters::Name::kReads);
 }
@@ -370,6 +370,7 @@ void Connection::Send() {
     const Result<std::size_t> taken = stream_->Write(bytes);
     if (!taken.ok()) return LosePeer();
     if (*taken > 0 || !interest_.write) sent_at_ = loop_.now;
+    session_.activity().NoteSent(*taken);
     service_.metrics.bytes_sent.Add(*taken);
     service_.metrics.info.Add(service::InfoCounters::Name::kWrites);
     sending_.Moved(*taken);

@@ -112,6 +112,14 @@ SIM_TEST(IntrospectionTest, ClientListShowsTheStateOfEachConnection) {
   EXPECT_EQ(admin.Read(), RespClient::kClosed);
 }
 
+SIM_TEST(IntrospectionTest, ClientListCountsTheCommandsAndBytesOfEachConnection) {
+  RespClient admin = Connect(), busy = Connect();
+  busy.SendBytes("PING\r\nGET a\r\nRESET\r\n");
+  Pass();
+  EXPECT_THAT(admin.Ask("CLIENT LIST ID 2"), HasSubstr(" tot-net-in=20 tot-net-out=20 tot-cmds=3"));
+  EXPECT_THAT(admin.Ask("CLIENT INFO"), HasSubstr(" tot-cmds=2"));
+}
+
 SIM_TEST(IntrospectionTest, ALongClientListIsWholeOrRefused) {
   std::vector<RespClient> clients;
   std::string names;

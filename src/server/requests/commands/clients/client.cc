@@ -283,8 +283,8 @@ Status RunClientCommand(Call& call) {
 
 }  // namespace
 
-// The fields and their order are those of Redis 7.2. docs/reference/resp.md explains the fields
-// that have constant values.
+// The fields and their order are those of Redis 7.2, followed by the totals of Redis 8.
+// docs/internals/redis-compatibility.md explains the fields that have constant values.
 std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
   const ClientActivity& activity = *info.activity;
   const std::uint64_t queued = activity.queued, unparsed = activity.unparsed_bytes,
@@ -304,7 +304,8 @@ std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem=0 obl={} oll=0 omem={} tot-mem={} "
-      "events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
+      "events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={} tot-net-in={} "
+      "tot-net-out={} tot-cmds={}\n",
       info.id, info.address, info.local_address, info.descriptor, info.name,
       SecondsSince(info.since, now),
       SecondsSince(std::max<std::uint64_t>(info.since, activity.received_at), now),
@@ -314,7 +315,8 @@ std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
       capacity - std::min(capacity, unparsed), unsent, unsent, std::uint64_t{activity.memory_bytes},
       unsent > 0 ? "rw" : "r", activity.LatestCommand(BuiltinCommands()), info.user,
       tracking != nullptr ? static_cast<std::int64_t>(tracking->redirect) : -1, info.resp,
-      info.library, info.library_version);
+      info.library, info.library_version, std::uint64_t{activity.bytes_received},
+      std::uint64_t{activity.bytes_sent}, std::uint64_t{activity.commands});
 }
 
 Status CheckClientLabel(std::string_view text, std::string_view subject) {

@@ -19,6 +19,7 @@ void ClientActivity::NoteCommand(const CommandTable& table, const CommandSpec* s
                                                                   : nullptr;
   Update(subcommand_, subcommand == nullptr ? 0 : 1 + (subcommand - AllSubcommands().data()));
   Update(command_, spec == nullptr ? 0 : 1 + table.IndexOf(*spec));
+  Increase(commands, 1);
 }
 
 std::string ClientActivity::LatestCommand(const CommandTable& table) const {

@@ -26,7 +26,7 @@ struct TrackingOptions;
 // The part of a connection's state that can change with every request. It is updated without a
 // lock.
 struct ClientActivity {
-  // Records the connection's latest command. `spec` is nullptr for an unknown command.
+  // Counts a command, and records it as the latest one. `spec` is nullptr for an unknown command.
   void NoteCommand(const CommandTable& table, const CommandSpec* spec, Arguments args);
   // Returns the name of the latest command, or "NULL" if it was unknown or there was none.
   std::string LatestCommand(const CommandTable& table) const;
@@ -42,6 +42,11 @@ struct ClientActivity {
     Update(unsent_bytes, unsent);
     Update(memory_bytes, total);
   }
+  void NoteReceived(std::size_t bytes, std::uint64_t now) {
+    Increase(bytes_received, bytes);
+    received_at = now;
+  }
+  void NoteSent(std::size_t bytes) { Increase(bytes_sent, bytes); }
   RelaxedAtomic& Subscriptions(Subscription::Kind kind) {
     using enum Subscription::Kind;
     return kind == kChannel ? channels : kind == kPattern ? patterns : shard_channels;
@@ -58,8 +63,11 @@ struct ClientActivity {
   RelaxedAtomic no_touch;     // a copy of ClientInfo::no_touch, which Clients::Update maintains
   RelaxedAtomic queued = kNoTransaction;
   RelaxedAtomic unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
+  RelaxedAtomic commands, bytes_received, bytes_sent;  // the totals since the client connected
 
  private:
+  // A field has only one writer, so this avoids the locked instruction of RelaxedAtomic::Add.
+  static void Increase(RelaxedAtomic& field, std::uint64_t amount) { field = field + amount; }
   // Stores the value only if it differs. Most requests change nothing, and skipping the store
   // avoids dirtying the cache line.
   static void Update(RelaxedAtomic& field, std::uint64_t value) {
