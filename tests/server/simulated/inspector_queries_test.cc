@@ -467,6 +467,7 @@ SIM_TEST(InspectorQueriesTest, BadParametersAndAbsentStreamsAreNamed) {
       {"usage?sample=many", "400 {\"error\":\"sample: "},
       {"value?key=list&reverse=yes", "400 {\"error\":\"reverse: "},
       {"clients?state=asleep", "400 {\"error\":\"state: "},
+      {"clients?order=age", "400 {\"error\":\"order: "},
       {"pending?key=s&group=g&cursor=7", "400 {\"error\":\"cursor: "},
       {"groups?key=absent", "404 {\"error\":\"no such stream"},
       {"groups?key=text", "404 {\"error\":\"no such stream"},
@@ -499,6 +500,29 @@ SIM_TEST(InspectorQueriesTest, ClientsAreListedByStateAndText) {
   plain.Ask("RPUSH other 1\nSELECT 2\nRPUSH jobs 1");
   EXPECT_THAT(worker.Read(), HasSubstr("jobs"));
   EXPECT_TRUE(visitor.All("clients", "clients", {{"state", "blocked"}}).empty());
+}
+
+SIM_TEST(InspectorQueriesTest, ClientsAreRankedByTheirCommandsOrBytes) {
+  RespClient writer = Connect(), reader = Connect(), poller = Connect();
+  writer.Ask("CLIENT SETNAME writer\nSET a " + std::string(1000, 'v'));
+  reader.Ask("CLIENT SETNAME reader\nGET a\nGET a");
+  poller.Ask("CLIENT SETNAME poller\nPING\nPING\nPING\nPING\nPING");
+  const auto ranked = [&](const Parameters& parameters) {
+    return Columns(Visitor(*this).All("clients", "clients", parameters), {"name", "commands"});
+  };
+  EXPECT_EQ(ranked({{"order", "commands"}, {"limit", "2"}}),
+            (Words{R"("poller" 6)", R"("reader" 3)", R"("writer" 2)"}));
+  EXPECT_EQ(ranked({{"order", "bytes_received"}}).at(0), R"("writer" 2)");
+  EXPECT_EQ(ranked({{"order", "bytes_sent"}}).at(0), R"("reader" 3)");
+  EXPECT_EQ(ranked({{"order", "commands"}, {"text", "writ"}}), Words{R"("writer" 2)"});
+}
+
+SIM_TEST(InspectorQueriesTest, TheServersOwnCommandsAreMarked) {
+  Ask("GET a");
+  service().metrics.Of(*service().commands.Find("get")).nanos = 1000;
+  service().metrics.Of(*service().commands.Find("beach.sweep")).nanos = 2000;
+  EXPECT_EQ(Columns(Visitor(*this).Get("commands").at("commands"), {"name", "internal"}),
+            (Words{R"("beach.sweep" true)", R"("get" false)"}));
 }
 
 SIM_TEST(InspectorQueriesTest, CommandsAreListedByTheirTotalTime) {

@@ -1,7 +1,9 @@
 // Implements the routes that show where a server's load comes from: clients and commands.
 #include <algorithm>
 #include <array>
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,8 +39,8 @@ bool ClientMentions(const service::ClientInfo& info, const std::string& text) {
   return has(info.address) || has(info.name) || has(info.user) || has(info.library);
 }
 
-std::string ClientJson(const service::ClientInfo& info, std::string_view state,
-                       const service::CommandTable& commands, std::uint64_t now) {
+std::string ClientJson(const service::ClientInfo& info, const service::CommandTable& commands,
+                       std::uint64_t now) {
   const service::ClientActivity& activity = *info.activity;
   const auto ms_since = [now](std::uint64_t then) {
     return (now - std::min(now, then)) / service::kMillisecond;
@@ -52,7 +54,7 @@ std::string ClientJson(const service::ClientInfo& info, std::string_view state,
       .Add("library", info.library)
       .Add("library_version", info.library_version)
       .Add("db", info.database)
-      .Add("state", state)
+      .Add("state", StateOfClient(info))
       .Add("paused", activity.paused != 0)
       .Raw("command", command == "NULL" ? "null" : JsonText(command))
       .Add("age_ms", ms_since(info.since))
@@ -60,7 +62,46 @@ std::string ClientJson(const service::ClientInfo& info, std::string_view state,
       .Add("subscriptions", activity.channels + activity.patterns + activity.shard_channels)
       .Add("unsent_bytes", std::uint64_t{activity.unsent_bytes})
       .Add("memory_bytes", std::uint64_t{activity.memory_bytes})
+      .Add("commands", std::uint64_t{activity.commands})
+      .Add("bytes_received", std::uint64_t{activity.bytes_received})
+      .Add("bytes_sent", std::uint64_t{activity.bytes_sent})
       .Text();
+}
+
+using ClientTotal = service::RelaxedAtomic service::ClientActivity::*;
+
+// Returns the total that the parameter "order" names, or null for the order of the IDs.
+Result<ClientTotal> ClientOrderOf(const Call& call) {
+  const std::string_view order = call.Text("order");
+  if (order.empty()) return ClientTotal{};
+  if (order == "commands") return &service::ClientActivity::commands;
+  if (order == "bytes_received") return &service::ClientActivity::bytes_received;
+  if (order == "bytes_sent") return &service::ClientActivity::bytes_sent;
+  return service::InvalidArgument("order: expected commands, bytes_received or bytes_sent");
+}
+
+// Each HTTP request, including the present one, has a session without a socket while it runs.
+bool IsConnection(const service::ClientInfo& info) { return info.descriptor >= 0; }
+
+// Returns the IDs of the selected connections, in descending order of `total`.
+std::vector<std::uint64_t> RankClients(
+    const service::Clients& clients, ClientTotal total,
+    const std::function<bool(const service::ClientInfo&)>& is_selected, ScanBudget& budget) {
+  struct Ranked {
+    std::uint64_t total;
+    std::uint64_t id;
+  };
+  std::vector<Ranked> ranked;
+  clients.Visit(0, UINT64_MAX, [&](const service::ClientInfo& info) {
+    if (!IsConnection(info)) return true;
+    budget.CountItem();
+    if (is_selected(info)) ranked.push_back({(*info.activity).*total, info.id});
+    return true;
+  });
+  std::ranges::stable_sort(ranked, std::greater(), &Ranked::total);
+  std::vector<std::uint64_t> ids(ranked.size());
+  std::ranges::transform(ranked, ids.begin(), &Ranked::id);
+  return ids;
 }
 
 }  // namespace
@@ -77,22 +118,34 @@ Reply ClientsView(const Call& call) {
   ASSIGN_OR_RETURN(const std::uint64_t first, call.Number("cursor", 0));
   ASSIGN_OR_RETURN(const std::uint64_t limit, call.Limit(100, 1000));
   ASSIGN_OR_RETURN(ScanBudget budget, call.Budget());
+  ASSIGN_OR_RETURN(const ClientTotal order, ClientOrderOf(call));
+  const auto is_selected = [&](const service::ClientInfo& info) {
+    return (wanted.empty() || wanted == StateOfClient(info)) && ClientMentions(info, text);
+  };
   const std::uint64_t now = running->clock.MonotonicNanos();
   JsonPage page(limit);
   std::optional<std::string> next;
-  running->clients.Visit(first, UINT64_MAX, [&](const service::ClientInfo& info) {
-    // Each HTTP request, including this one, has a session without a socket while it runs.
-    if (info.descriptor < 0) return true;
-    if (page.full() || !budget.HasMore()) {
-      next = std::to_string(info.id);
-      return false;
+  if (order == nullptr) {
+    running->clients.Visit(first, UINT64_MAX, [&](const service::ClientInfo& info) {
+      if (!IsConnection(info)) return true;
+      if (page.full() || !budget.HasMore()) {
+        next = std::to_string(info.id);
+        return false;
+      }
+      budget.CountItem();
+      if (is_selected(info)) page.Add(ClientJson(info, running->commands, now));
+      return true;
+    });
+  } else {
+    const std::vector<std::uint64_t> ids =
+        RankClients(running->clients, order, is_selected, budget);
+    std::size_t rank = first;
+    for (; rank < ids.size() && !page.full(); ++rank) {
+      const service::ClientInfo info = running->clients.InfoOf(ids[rank]);
+      if (IsConnection(info)) page.Add(ClientJson(info, running->commands, now));
     }
-    budget.CountItem();
-    const std::string_view state = StateOfClient(info);
-    if ((wanted.empty() || wanted == state) && ClientMentions(info, text))
-      page.Add(ClientJson(info, state, running->commands, now));
-    return true;
-  });
+    if (rank < ids.size()) next = std::to_string(rank);
+  }
   return JsonReply(budget.Progress(next).Raw("clients", page.Array()));
 }
 
@@ -105,12 +158,14 @@ Reply CommandsView(const Call& call) {
     const std::uint64_t calls = counters.calls, rejected = counters.rejected,
                         nanos = counters.nanos;
     if (calls == 0 && rejected == 0 && nanos == 0) continue;
+    const bool is_internal = spec.has(service::kServerOnly) || spec.name == "beach.sweep";
     costs.emplace_back(nanos, JsonObject()
                                   .Add("name", spec.name)
                                   .Add("calls", calls)
                                   .Add("micros", nanos / 1000)
                                   .Add("failed", std::uint64_t{counters.failed})
                                   .Add("rejected", rejected)
+                                  .Add("internal", is_internal)
                                   .Text());
   }
   std::sort(costs.rbegin(), costs.rend());

@@ -35,7 +35,7 @@ constexpr InspectorRoute kInspectorRoutes[] = {
     {"samples",   Needs::kUser,    HttpWork::kMonitor, SamplesView},
     {"cluster",   Needs::kUser,    HttpWork::kMonitor, ClusterView},
     {"commands",  Needs::kUser,    HttpWork::kMonitor, CommandsView},
-    {"clients",   Needs::kAdmin,   HttpWork::kMonitor, ClientsView,   {"state", "text", "cursor", "limit", "examine"}},
+    {"clients",   Needs::kAdmin,   HttpWork::kMonitor, ClientsView,   {"state", "text", "order", "cursor", "limit", "examine"}},
     {"slowlog",   Needs::kAdmin,   HttpWork::kMonitor, SlowLogView,   {"after"}},
     {"tree",      Needs::kAllKeys, HttpWork::kInspect, TreeView,      {"version"}},
     {"events",    Needs::kAllKeys, HttpWork::kInspect, EventsView,    {"cursor"}},
