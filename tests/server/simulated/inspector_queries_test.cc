@@ -322,6 +322,37 @@ SIM_TEST(InspectorQueriesTest, AnEstimateIsLabelledAndLeavesOutOverwrittenAndFor
   EXPECT_EQ(Columns(counts, {"db", "keys", "exact"}).at(15), R"("15" 0 true)");
 }
 
+SIM_TEST(InspectorQueriesTest, AnEstimateSamplesAllPartsOfAPrefix) {
+  PutNumberedKeys(db(), "a:a", 1200);
+  PutNumberedKeys(db(), "a:z", 1200);
+  WriteBatch batch;
+  for (int i = 1000; i < 1200; ++i)
+    ASSERT_TRUE(batch.Put("a:page" + std::to_string(i), std::string(1000, 'v')).ok());
+  ASSERT_TRUE(db().Write(batch).ok());
+  constexpr double kBytes = 2400 * 11 + 200 * 1010;
+  for (const char* place : {"in the memtable", "in a table"}) {
+    const Visitor visitor(*this);
+    const Json group = visitor.Get("usage", {{"delimiter", ":"}, {"sample", "100"}}).at("items");
+    EXPECT_NEAR(group.at(0).at("bytes").get<double>(), kBytes, kBytes / 4) << place;
+    const Json rest = visitor.Get("usage", {{"examine", "100"}}).at("rest");
+    EXPECT_NEAR(rest.at("bytes").get<double>(), kBytes, kBytes / 4) << place;
+    Ask("BEACH.FLUSH");
+  }
+}
+
+SIM_TEST(InspectorQueriesTest, SizesCoverOnlyTheKeysOfAPatternAndAType) {
+  PutNumberedKeys(db(), "a:", 300);
+  Ask("SET b:1 x\nHSET b:2 f v\nHSET c:1 f v");
+  const auto groups = [&](Parameters filter) {
+    filter["delimiter"] = ":";
+    return Columns(Visitor(*this).Get("usage", filter).at("items"), {"prefix", "keys"});
+  };
+  EXPECT_EQ(groups({{"type", "hash"}}), (Words{R"("b:" 1)", R"("c:" 1)"}));
+  EXPECT_EQ(groups({{"type", "string"}, {"pattern", "?:1"}}), Words{R"("b:" 1)"});
+  EXPECT_EQ(groups({{"pattern", "c*"}, {"or_pattern", "b:2"}}), (Words{R"("b:" 1)", R"("c:" 1)"}));
+  EXPECT_EQ(groups({{"type", "list"}, {"sample", "100"}}), Words{R"("a:" 0)"}) << "an estimate";
+}
+
 SIM_TEST(InspectorQueriesTest, TheSizeOfAPrefixIncludesLargeValuesAndTheElementsOfCollections) {
   ASSERT_TRUE(db().Put("a:large", std::string(1'100'000, 'v')).ok());
   settings.inline_elements = 0;

@@ -5,8 +5,6 @@
 #include <string>
 #include <string_view>
 
-#include <fmt/format.h>
-
 #include "base/json_object.h"
 #include "base/try.h"
 #include "file_views/json_page.h"
@@ -14,8 +12,6 @@
 #include "inspector/key_scanner.h"
 #include "inspector/scan_budget.h"
 #include "inspector/views.h"
-#include "protocol/words.h"
-#include "service/errors.h"
 #include "types/metadata.h"
 #include "types/string/string.h"
 
@@ -23,9 +19,6 @@ namespace beachdb::inspector {
 namespace {
 
 constexpr std::size_t kPreviewBytes = 64;
-// A match cannot be interrupted, and may take as many steps as the product of the lengths of the
-// pattern and the key.
-constexpr std::size_t kPatternBytesMax = 1024;
 
 // Describes the current key, and reads its value if the scanner may have skipped it.
 Result<std::string> KeyItemJson(const Db& db, KeyScanner& keys) {
@@ -58,35 +51,6 @@ Result<std::string> KeyItemJson(const Db& db, KeyScanner& keys) {
   return json.Raw("expires_at_ms", TimeOrNull(at.expires_at_ms())).Text();
 }
 
-struct SearchFilter {
-  bool Matches(const KeyScanner& keys) const {
-    if (!pattern.empty() && !protocol::GlobMatches(pattern, keys.key())) return false;
-    if (!type) return true;
-    const std::optional<types::Metadata> metadata = keys.metadata();
-    return *type == (metadata ? metadata->type : types::Type::kString);
-  }
-
-  std::string pattern;  // The empty pattern matches all keys.
-  std::optional<types::Type> type;
-};
-
-Result<SearchFilter> ParseSearchFilter(const Call& call) {
-  using enum types::Type;
-  SearchFilter filter;
-  ASSIGN_OR_RETURN(filter.pattern, call.Bytes("pattern"));
-  if (filter.pattern.size() > kPatternBytesMax) {
-    return service::InvalidArgument(fmt::format(
-        "pattern: the limit is {} bytes; use a shorter pattern with a *", kPatternBytesMax));
-  }
-  for (const types::Type type : {kString, kHash, kList, kSet, kSortedSet, kStream, kJson, kBloom}) {
-    if (types::NameOf(type) == call.Text("type")) filter.type = type;
-  }
-  if (!filter.type && !call.Text("type").empty())
-    return service::InvalidArgument(
-        "type: expected string, hash, list, set, zset, stream, ReJSON-RL or MBbloom--");
-  return filter;
-}
-
 }  // namespace
 
 Reply KeysView(const Call& call) {
@@ -112,16 +76,14 @@ Reply KeysView(const Call& call) {
 }
 
 Reply SearchView(const Call& call) {
-  ASSIGN_OR_RETURN(KeySelection selection, KeySelection::Of(call));
-  ASSIGN_OR_RETURN(const SearchFilter filter, ParseSearchFilter(call));
+  ASSIGN_OR_RETURN(const KeySelection selection, KeySelection::Of(call));
   ASSIGN_OR_RETURN(const std::uint64_t limit, call.Limit(100, 1000));
   ASSIGN_OR_RETURN(ScanBudget budget, call.Budget());
-  selection.range.NarrowTo(service::KeyRange::OfPrefix(protocol::GlobPrefix(filter.pattern)));
   JsonPage page(limit);
   KeyScanner keys(call, selection.database, selection.range);
   for (; !page.full() && keys.FindOwnKey(budget); keys.Next()) {
     budget.CountItem();
-    if (!filter.Matches(keys)) continue;
+    if (!selection.Matches(keys)) continue;
     ASSIGN_OR_RETURN(const std::string item, KeyItemJson(call.db(), keys));
     page.Add(item);
   }

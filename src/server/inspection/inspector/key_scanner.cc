@@ -3,9 +3,51 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/try.h"
+#include "protocol/words.h"
+#include "service/errors.h"
 
 namespace beachdb::inspector {
+namespace {
+
+// A match cannot be interrupted, and may take as many steps as the product of the lengths of the
+// pattern and the key.
+constexpr std::size_t kPatternBytesMax = 1024;
+
+Result<std::optional<types::Type>> ParseKeyType(std::string_view name) {
+  using enum types::Type;
+  if (name.empty()) return std::optional<types::Type>();
+  for (const types::Type type : {kString, kHash, kList, kSet, kSortedSet, kStream, kJson, kBloom}) {
+    if (types::NameOf(type) == name) return std::optional(type);
+  }
+  return service::InvalidArgument(
+      "type: expected string, hash, list, set, zset, stream, ReJSON-RL or MBbloom--");
+}
+
+Result<std::vector<std::string>> ParseKeyPatterns(const Call& call) {
+  std::vector<std::string> patterns;
+  for (const char* const name : {"pattern", "or_pattern"}) {
+    ASSIGN_OR_RETURN(std::string pattern, call.Bytes(name));
+    if (pattern.size() > kPatternBytesMax) {
+      return service::InvalidArgument(fmt::format(
+          "{}: the limit is {} bytes; use a shorter pattern with a *", name, kPatternBytesMax));
+    }
+    if (!pattern.empty()) patterns.push_back(std::move(pattern));
+  }
+  return patterns;
+}
+
+// Returns the text with which every match of the patterns begins. REQUIRES: there are at most two.
+std::string PrefixOfPatterns(const std::vector<std::string>& patterns) {
+  if (patterns.empty()) return "";
+  const std::string first = protocol::GlobPrefix(patterns.front());
+  const std::string last = protocol::GlobPrefix(patterns.back());
+  return {first.begin(), std::ranges::mismatch(first, last).in1};
+}
+
+}  // namespace
 
 std::vector<std::string> ReadablePrefixes(const service::User& user) {
   if (user.May(service::Right::kRead, "")) return {""};
@@ -22,10 +64,23 @@ Result<KeySelection> KeySelection::Of(const Call& call) {
   ASSIGN_OR_RETURN(const std::string prefix, call.Bytes("prefix"));
   ASSIGN_OR_RETURN(selection.delimiter, call.Bytes("delimiter"));
   ASSIGN_OR_RETURN(const std::string cursor, call.Bytes("cursor"));
+  ASSIGN_OR_RETURN(selection.type, ParseKeyType(call.Text("type")));
+  ASSIGN_OR_RETURN(selection.patterns, ParseKeyPatterns(call));
   selection.range = service::KeyRange::OfPrefix(prefix);
+  selection.range.NarrowTo(service::KeyRange::OfPrefix(PrefixOfPatterns(selection.patterns)));
   selection.range.NarrowTo({cursor, ""});
   selection.prefix_size = prefix.size();
   return selection;
+}
+
+bool KeySelection::Matches(const KeyScanner& keys) const {
+  const auto matches = [&](const std::string& glob) {
+    return protocol::GlobMatches(glob, keys.key());
+  };
+  if (!patterns.empty() && std::ranges::none_of(patterns, matches)) return false;
+  if (!type) return true;
+  const std::optional<types::Metadata> metadata = keys.metadata();
+  return *type == (metadata ? metadata->type : types::Type::kString);
 }
 
 std::optional<std::string> KeySelection::GroupOf(std::string_view key) const {
@@ -78,6 +133,16 @@ std::optional<types::Metadata> KeyScanner::metadata() const {
   return *std::move(decoded);
 }
 
+Result<std::string> KeyScanner::LastKey() const {
+  for (auto part = parts_.rbegin(); part != parts_.rend(); ++part) {
+    Iterator last = IteratorOver(*part);
+    last.SeekToLast();
+    RETURN_IF_ERROR(last.status());
+    if (last.Valid()) return std::string(database_ ? service::ClientKey(last.key()) : last.key());
+  }
+  return std::string(key());  // The remaining keys have just expired.
+}
+
 // The engine's estimate includes keys that were overwritten or deleted. Their share among the keys
 // that the caller has passed is known, and this function assumes the same share for the remainder.
 Result<std::uint64_t> KeyScanner::EstimateRemaining(const service::KeyRange& within,
@@ -124,14 +189,18 @@ Result<std::uint64_t> KeyScanner::EstimateStored(const service::KeyRange& within
   return keys;
 }
 
+Iterator KeyScanner::IteratorOver(const service::KeyRange& part) const {
+  Iterator iterator = db_.NewIterator({.snapshot = &records_.snapshot(),
+                                       .fill_cache = false,
+                                       .lower = part.from,
+                                       .upper = part.to});
+  iterator.SkipValues();
+  return iterator;
+}
+
 void KeyScanner::EnterNextPart(std::string_view floor) {
   while (!Valid() && status().ok() && next_part_ < parts_.size()) {
-    const service::KeyRange& part = parts_[next_part_++];
-    at_ = db_.NewIterator({.snapshot = &records_.snapshot(),
-                           .fill_cache = false,
-                           .lower = part.from,
-                           .upper = part.to});
-    at_->SkipValues();
+    at_ = IteratorOver(parts_[next_part_++]);
     at_->Seek(floor);
   }
 }

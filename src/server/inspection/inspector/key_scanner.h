@@ -25,10 +25,15 @@ namespace beachdb::inspector {
 // Returns the prefixes of the keys that the user may read, in ascending order.
 std::vector<std::string> ReadablePrefixes(const service::User& user);
 
-// The keys that the parameters "db", "prefix" and "cursor" select, and their grouping.
+class KeyScanner;
+
+// The keys that the parameters "db", "prefix", "pattern", "or_pattern", "type" and "cursor" select,
+// and their grouping.
 struct KeySelection {
   static Result<KeySelection> Of(const Call& call);
 
+  // Returns whether the current key has the type, and matches one of the patterns.
+  bool Matches(const KeyScanner& keys) const;
   // Returns the start of `key` up to and including the first delimiter after the prefix, or nullopt
   // if there is no such delimiter.
   std::optional<std::string> GroupOf(std::string_view key) const;
@@ -37,6 +42,8 @@ struct KeySelection {
   service::KeyRange range;
   std::size_t prefix_size = 0;
   std::string delimiter;
+  std::vector<std::string> patterns;  // If there is none, all keys match.
+  std::optional<types::Type> type;
 };
 
 class KeyScanner {
@@ -52,6 +59,8 @@ class KeyScanner {
   std::optional<std::string> Cursor() const;
   // Returns the records at the scanner's snapshot.
   types::SnapshotRecords& records() { return records_; }
+  // Returns the engine's estimate for the scanner's keys in `within`. It includes overwritten keys.
+  Result<std::uint64_t> EstimateStored(const service::KeyRange& within) const;
 
   // REQUIRES for the remaining functions: Valid().
   void Next();
@@ -65,6 +74,8 @@ class KeyScanner {
   // Returns the metadata of a collection or of a string in chunks, and nullopt for a plain string.
   std::optional<types::Metadata> metadata() const;
 
+  // Returns the last key of the range as the user knows it, which may belong to another shard.
+  Result<std::string> LastKey() const;
   // Estimates how many keys of `within` remain, including the current one. The caller has found
   // `found` keys from the key `first` up to the current one.
   Result<std::uint64_t> EstimateRemaining(const service::KeyRange& within, const std::string& first,
@@ -73,7 +84,7 @@ class KeyScanner {
  private:
   // Returns the disjoint ranges of engine keys that hold the readable keys of `within`, in order.
   std::vector<service::KeyRange> StoredParts(const service::KeyRange& within) const;
-  Result<std::uint64_t> EstimateStored(const service::KeyRange& within) const;
+  Iterator IteratorOver(const service::KeyRange& part) const;
   // Moves to the next part that has a key, if the current part is exhausted. The engine keys below
   // `floor` are skipped.
   void EnterNextPart(std::string_view floor);

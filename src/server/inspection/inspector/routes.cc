@@ -25,7 +25,7 @@ struct InspectorRoute {
   Needs needs;
   HttpWork work;
   Reply (*view)(const Call&);
-  std::array<std::string_view, 7> parameters = {};
+  std::array<std::string_view, 10> parameters = {};
 };
 
 // clang-format off
@@ -45,8 +45,8 @@ constexpr InspectorRoute kInspectorRoutes[] = {
     {"bytes",     Needs::kAdmin,   HttpWork::kInspect, BytesView,     {"number", "part", "cursor", "limit"}},
     {"databases", Needs::kUser,    HttpWork::kInspect, DatabasesView, {"examine"}},
     {"keys",      Needs::kUser,    HttpWork::kInspect, KeysView,      {"db", "prefix", "delimiter", "cursor", "limit"}},
-    {"search",    Needs::kUser,    HttpWork::kInspect, SearchView,    {"db", "prefix", "pattern", "type", "cursor", "limit", "examine"}},
-    {"usage",     Needs::kUser,    HttpWork::kInspect, UsageView,     {"db", "prefix", "delimiter", "sample", "cursor", "limit", "examine"}},
+    {"search",    Needs::kUser,    HttpWork::kInspect, SearchView,    {"db", "prefix", "pattern", "or_pattern", "type", "cursor", "limit", "examine"}},
+    {"usage",     Needs::kUser,    HttpWork::kInspect, UsageView,     {"db", "prefix", "pattern", "or_pattern", "type", "delimiter", "sample", "cursor", "limit", "examine"}},
     {"value",     Needs::kUser,    HttpWork::kInspect, ValueView,     {"db", "key", "reverse", "cursor", "limit"}},
     {"document",  Needs::kUser,    HttpWork::kInspect, DocumentView,  {"db", "key", "path", "cursor", "limit"}},
     {"groups",    Needs::kUser,    HttpWork::kInspect, GroupsView,    {"db", "key", "cursor", "limit"}},
