@@ -412,6 +412,15 @@ SIM_TEST(InspectorQueriesTest, PagesFromEitherEndEqualTheCollection) {
   EXPECT_EQ(TextIn(beyond, "next"), "138");
 }
 
+SIM_TEST(InspectorQueriesTest, AFieldOfAHashHasItsOwnExpiry) {
+  Ask("HSET h kept 1 brief 2\nHPEXPIREAT h 9000000000123 FIELDS 1 brief");
+  for (const char* reverse : {"0", "1"}) {
+    const Json value = Visitor(*this).Get("value", {{"key", "h"}, {"reverse", reverse}});
+    const int row = value.at("rows").at(0).at(0) == "brief" ? 0 : 1;
+    EXPECT_EQ(value.at("field_ttls").dump(), "[[" + std::to_string(row) + ",9000000000123]]");
+  }
+}
+
 SIM_TEST(InspectorQueriesTest, APageThatIsFullEarlyContinuesAtItsNextRow) {
   Words push = {"RPUSH", "list"};
   Rows rows;

@@ -23,6 +23,7 @@
 #include "service/keyspace.h"
 #include "types/bloom/bloom_filter.h"
 #include "types/body_keys.h"
+#include "types/hash/field_ttls.h"
 #include "types/hash/member_table.h"
 #include "types/list/list.h"
 #include "types/member_records.h"
@@ -162,6 +163,7 @@ struct RowPage {
 
   JsonPage rows;
   std::vector<std::string> cut = {};
+  std::vector<std::string> field_ttls = {};
   std::optional<std::string> next = {};
 };
 
@@ -206,8 +208,18 @@ Status AddPackedMembers(const types::Collection& collection, ScanOrder order,
 
 Status AddMembers(const types::Collection& collection, ScanOrder order, std::uint64_t cursor,
                   std::uint64_t limit, RowPage& page) {
-  const types::MemberVisitor add = [&](std::string_view name, std::string_view value) {
-    collection.metadata.type == types::Type::kSet ? page.Add({name}) : page.Add({name, value});
+  const bool is_set = collection.metadata.type == types::Type::kSet;
+  const bool has_ttls = !is_set && collection.metadata.has(types::kFieldTtls);
+  types::FieldTtls ttls;
+  if (has_ttls) RETURN_IF_ERROR(ttls.Open(collection));
+  const types::MemberVisitor add = [&](std::string_view name,
+                                       std::string_view value) -> Result<bool> {
+    if (has_ttls) {
+      ASSIGN_OR_RETURN(const types::FieldTtl ttl, ttls.Find(collection, name));
+      if (ttl.expires_at_ms != 0)
+        page.field_ttls.push_back(fmt::format("[{},{}]", page.rows.size(), ttl.expires_at_ms));
+    }
+    is_set ? page.Add({name}) : page.Add({name, value});
     return true;
   };
   if (!collection.has_body()) return AddPackedMembers(collection, order, add);
@@ -282,6 +294,7 @@ Status AddRowPage(const Call& call, types::Collection& collection, JsonObject& j
   json.Raw("rows", page.rows.Array())
       .Raw("cut", JsonArray(page.cut))
       .Raw("next", JsonTextOrNull(page.next));
+  if (!page.field_ttls.empty()) json.Raw("field_ttls", JsonArray(page.field_ttls));
   return OkStatus();
 }
 
