@@ -43,6 +43,7 @@ std::map<std::string, std::pair<std::string, std::string>> FillAndListRequests(S
           {"databases", {"", "shop"}},
           {"queues", {"", "shop"}},
           {"indexes", {"", "shop"}},
+          {"failures", {"?index=secrets", "reader"}},
           {"document", {"?key=doc", "reader"}},
           {"keys", {"", "shop"}},
           {"search", {"?pattern=*&examine=1", "shop"}},

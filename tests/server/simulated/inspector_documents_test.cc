@@ -101,6 +101,25 @@ SIM_TEST(InspectorDocumentsTest, IndexesAreListedWithTheirFiguresAndWithinTheUse
   EXPECT_THAT(allowed, Not(HasSubstr("wide")));
 }
 
+SIM_TEST(InspectorDocumentsTest, TheFailuresAreTheDocumentsThatTheIndexLacksNow) {
+  Ask("FT.CREATE shells PREFIX 2 shell: conch: SCHEMA size NUMERIC\nHSET conch:1 size wide\n"
+      "HSET shell:1 size 30\nHSET shell:2 size large\nHSET shell:3 size small\nSET shell:4 text\n"
+      "HSET other size large");
+  InspectorClient get(*this);
+  EXPECT_EQ(JsonField(get("failures?index=shells"), "key"), "shell:3") << "the latest comes first";
+  for (const char* paging : {"limit=1", "examine=1"})
+    EXPECT_EQ(Occurrences(get.AllPages(fmt::format("failures?index=shells&{}", paging)), "\"key\""),
+              3);
+
+  Ask("HSET shell:3 size 1\nDEL conch:1");
+  EXPECT_THAT(get("failures?index=shells"),
+              HasSubstr(R"("items":[{"key":"shell:2",)"
+                        R"("reason":"field `size`: Invalid numeric value: 'large'"}])"));
+  Ask("HSET shell:2 size 2");
+  EXPECT_THAT(get("failures?index=shells"), HasSubstr(R"("items":[])"));
+  EXPECT_THAT(get("failures?index=shells&db=1"), StartsWith("404 "));
+}
+
 SIM_TEST(InspectorDocumentsTest, ABackfillIsMeasuredAgainstTheKeysThatRemain) {
   Ask("FT.CREATE shells PREFIX 2 s: s:1 SCHEMA a TAG");
   WriteBatch batch;

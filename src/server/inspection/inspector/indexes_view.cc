@@ -1,4 +1,5 @@
-// Implements the route `indexes`, which describes one page of the search indexes of a shard.
+// Implements the route `indexes`, which describes one page of the search indexes of a shard, and
+// the route `failures`, which finds the documents that an index lacks.
 #include <algorithm>
 #include <cstdint>
 #include <optional>
@@ -12,11 +13,16 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "file_views/json_page.h"
+#include "inspector/key_scanner.h"
 #include "inspector/views.h"
 #include "search/catalog.h"
 #include "search/index_state.h"
+#include "search/source.h"
+#include "search/write/description.h"
+#include "search/write/indexer.h"
 #include "service/keyspace.h"
 #include "service/search/index_updates.h"
+#include "service/search/stores.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::inspector {
@@ -58,6 +64,13 @@ std::string IndexFieldsJson(const search::Schema& schema) {
   return JsonArray(fields);
 }
 
+// As for FT.INFO, the user must be allowed to read every key that the index could cover.
+Status CheckMayReadIndex(const service::User& user, const search::Schema& schema) {
+  for (const std::string& prefix : schema.prefixes)
+    RETURN_IF_ERROR(user.Check(service::Right::kRead, service::KeyRange::OfPrefix(prefix)));
+  return OkStatus();
+}
+
 class IndexReport {
  public:
   explicit IndexReport(const Call& call) : call_(call) {}
@@ -67,7 +80,6 @@ class IndexReport {
  private:
   // Adds the indexes of a database, from the name `first` on, until the page ends.
   Status AddDatabase(int database, std::string_view first, JsonPage& page);
-  bool MayRead(const search::Schema& schema) const;
   Result<std::string> IndexJson(const search::Index& index,
                                 const std::vector<search::Alias>& aliases);
   Result<std::string> BackfillJson(const search::Index& index);
@@ -99,7 +111,7 @@ Status IndexReport::AddDatabase(int database, std::string_view first, JsonPage& 
   ASSIGN_OR_RETURN(const std::vector<search::Alias> aliases,
                    search::ListAliases(records_, database));
   for (const search::Index& index : indexes) {
-    if (index.name < first || !MayRead(index.schema)) continue;
+    if (index.name < first || !CheckMayReadIndex(call_.user(), index.schema).ok()) continue;
     if (page.full() || !budget_.HasMore()) {
       next_.emplace(database, index.name);
       break;
@@ -109,13 +121,6 @@ Status IndexReport::AddDatabase(int database, std::string_view first, JsonPage& 
     page.Add(json);
   }
   return OkStatus();
-}
-
-// As for FT.INFO, the user must be allowed to read every key that the index could cover.
-bool IndexReport::MayRead(const search::Schema& schema) const {
-  return std::ranges::all_of(schema.prefixes, [&](const std::string& prefix) {
-    return call_.user().Check(service::Right::kRead, service::KeyRange::OfPrefix(prefix)).ok();
-  });
 }
 
 Result<std::string> IndexReport::IndexJson(const search::Index& index,
@@ -176,7 +181,97 @@ Result<std::uint64_t> IndexReport::EstimateKeys(const search::Index& index,
   return keys;
 }
 
+// An index stores only its latest failure, which may have been repaired since. This class finds the
+// present ones: the documents that have no entry list, and that the indexer would refuse.
+class FailureSearch {
+ public:
+  FailureSearch(const Call& call, types::SnapshotRecords& records, const search::Index& index)
+      : call_(call), records_(records), index_(index) {}
+
+  Reply Run();
+
+ private:
+  Status AddIfFailed(std::string_view key, JsonPage& page);
+
+  const Call& call_;
+  types::SnapshotRecords& records_;
+  const search::Index& index_;
+  service::SnapshotStore store_{records_, index_.database};
+  search::Source source_{store_, index_.schema, search::Source::ExpiredFields::kShow};
+  search::Describer describer_{records_, index_.schema, source_.memory()};
+};
+
+Reply FailureSearch::Run() {
+  ASSIGN_OR_RETURN(const std::string cursor, call_.Bytes("cursor"));
+  ASSIGN_OR_RETURN(const std::uint64_t limit, call_.Limit(100, 1000));
+  ASSIGN_OR_RETURN(ScanBudget budget, call_.Budget());
+  ASSIGN_OR_RETURN(const search::Failures failures, search::Failures::Read(records_, index_.keys));
+  const std::vector<std::string> prefixes = index_.schema.DisjointPrefixes();
+  JsonPage page(limit);
+  // The latest failure comes first, because the scan of a large index may take long to reach it.
+  // Its stored key may be cut short.
+  const std::string& latest = failures.last_key;
+  const bool has_latest = !latest.empty() && std::ranges::any_of(prefixes, [&](const auto& prefix) {
+    return latest.starts_with(prefix);
+  });
+  if (has_latest && cursor.empty()) RETURN_IF_ERROR(AddIfFailed(latest, page));
+  const types::Type type = index_.schema.is_on_json ? types::Type::kJson : types::Type::kHash;
+  std::optional<std::string> next;
+  for (auto prefix = prefixes.begin(); prefix != prefixes.end() && !next; ++prefix) {
+    service::KeyRange range = service::KeyRange::OfPrefix(*prefix);
+    range.NarrowTo({cursor, ""});
+    KeyScanner keys(call_, index_.database, range);
+    // The empty key cannot be a cursor, so even a full page examines it.
+    for (; keys.FindOwnKey(budget) && (!page.full() || keys.key().empty()); keys.Next()) {
+      budget.CountItem();
+      const std::optional<types::Metadata> metadata = keys.metadata();
+      if (metadata && metadata->type == type && !(has_latest && keys.key() == latest))
+        RETURN_IF_ERROR(AddIfFailed(keys.key(), page));
+    }
+    RETURN_IF_ERROR(keys.status());
+    next = keys.Cursor();
+  }
+  return JsonReply(budget.Progress(next).Raw("items", page.Array()));
+}
+
+Status FailureSearch::AddIfFailed(std::string_view key, JsonPage& page) {
+  const bool fits = search::FitsEntryList(index_.keys, key);
+  if (fits) {
+    const std::string entry_list = index_.keys.EntryList(key);
+    KeyLookup lookup{entry_list};
+    call_.db().LookupKeys({&lookup, 1}, {.snapshot = &records_.snapshot(), .fill_cache = false});
+    RETURN_IF_ERROR(lookup.status);
+    if (lookup.value) return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const bool is_document, source_.Open(key));
+  if (!is_document) return OkStatus();
+  std::string reason = "the key is too long for an index: shorten it";
+  if (fits) {
+    const search::EntryList none{};
+    const Result<search::Description> description = describer_.Describe(key, source_, none);
+    if (description.ok()) return OkStatus();  // The backfill has yet to reach the document.
+    if (description.error().code() != Code::kInvalidArgument) return description.error();
+    reason = description.error().message();
+  }
+  page.Add(JsonObject().Add("key", key).Add("reason", reason).Text());
+  return OkStatus();
+}
+
 }  // namespace
+
+Reply FailuresView(const Call& call) {
+  RETURN_IF_ERROR(call.RequireKeys());
+  ASSIGN_OR_RETURN(const int database, call.DatabaseNumber());
+  ASSIGN_OR_RETURN(const std::string name, call.Bytes("index"));
+  types::SnapshotRecords records(call.db());
+  ASSIGN_OR_RETURN(const std::optional<search::Index> index,
+                   search::FindIndex(records, database, name));
+  const service::Shard* const shard = call.subject().shard;
+  if (!index || (shard != nullptr && !service::HoldsIndexesOf(*shard, database)))
+    return server::HttpError(404, "no such index");
+  RETURN_IF_ERROR(CheckMayReadIndex(call.user(), index->schema));
+  return FailureSearch(call, records, *index).Run();
+}
 
 Reply IndexesView(const Call& call) {
   RETURN_IF_ERROR(call.RequireKeys());

@@ -54,6 +54,7 @@ constexpr InspectorRoute kInspectorRoutes[] = {
     {"pending",   Needs::kUser,    HttpWork::kInspect, PendingView,   {"db", "key", "group", "reverse", "cursor", "limit"}},
     {"queues",    Needs::kUser,    HttpWork::kInspect, QueuesView,    {"cursor", "limit", "examine"}},
     {"indexes",   Needs::kUser,    HttpWork::kInspect, IndexesView,   {"cursor", "limit"}},
+    {"failures",  Needs::kUser,    HttpWork::kInspect, FailuresView,  {"db", "index", "cursor", "limit", "examine"}},
     {"history",   Needs::kUser,    HttpWork::kInspect, HistoryView,   {"db", "key"}},
     {"archive",   Needs::kUser,    HttpWork::kMonitor, ArchivedWritesView, {"db", "key", "cursor", "limit"}},
     {"explain",   Needs::kAllKeys, HttpWork::kInspect, ExplainView,   {"db", "key"}},

@@ -61,6 +61,7 @@ Reply DocumentView(const Call& call);
 
 // indexes_view.cc
 Reply IndexesView(const Call& call);
+Reply FailuresView(const Call& call);
 
 // stream_views.cc
 Reply GroupsView(const Call& call);
