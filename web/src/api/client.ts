@@ -5,6 +5,8 @@ import type { Replies } from "./types";
 const TIMEOUT_MS = 20_000;
 // A reverse proxy answers with these status codes when it cannot reach the server.
 const GATEWAY_ERRORS = [502, 504];
+// One thread of the server reads all shards, so further requests would only wait there.
+const PARALLEL_REQUESTS = 3;
 
 export type Parameters = Record<string, string | number | undefined>;
 
@@ -28,7 +30,7 @@ export const lostSince = new Store<number | null>(null);
 /** Counts the replies with status 401. */
 export const rejections = new Store(0);
 
-/** Holds the shard whose data the page shows. It is undefined unless the cluster is sharded. */
+/** Holds the shard for the requests that name none. It is undefined without sharding. */
 export const shownShard = new Store<number | undefined>(undefined);
 // These routes describe the whole node. All others read the data of one shard.
 const NODE_ROUTES = [
@@ -61,7 +63,7 @@ export function hasCredentials(): boolean {
 function urlOf(route: string, parameters: Parameters): string {
   const query = new URLSearchParams();
   const shard = NODE_ROUTES.includes(route) ? undefined : shownShard.get();
-  const all: Parameters = { ...parameters, shard };
+  const all: Parameters = { ...parameters, shard: parameters.shard ?? shard };
   for (const [name, value] of Object.entries(all)) {
     if (value !== undefined && value !== "") query.set(name, String(value));
   }
@@ -104,6 +106,31 @@ export async function get<Route extends keyof Replies>(
   // A late reply to a request with older credentials must not end the new login.
   if (response.status === 401 && sent === authorization) rejections.set(rejections.get() + 1);
   throw errorOf(response, body);
+}
+
+/** Names the shards that a request goes to. Without sharding, it is `[undefined]`. */
+export type Sources = (number | undefined)[];
+
+/** Calls `load` for each shard, and returns the results in the order of the shards. */
+export async function loadEach<T>(
+  shards: Sources,
+  load: (shard: number | undefined, index: number) => Promise<T>,
+): Promise<T[]> {
+  const results: T[] = [];
+  for (let first = 0; first < shards.length; first += PARALLEL_REQUESTS) {
+    const some = shards.slice(first, first + PARALLEL_REQUESTS);
+    results.push(...(await Promise.all(some.map((shard, index) => load(shard, first + index)))));
+  }
+  return results;
+}
+
+/** Sends the same request to each shard. */
+export function getEach<Route extends keyof Replies>(
+  shards: Sources,
+  route: Route,
+  parameters: Parameters,
+): Promise<Replies[Route][]> {
+  return loadEach(shards, (shard) => get(route, { ...parameters, shard }));
 }
 
 /** Converts anything that a request may throw into an ApiError. */

@@ -108,6 +108,9 @@ export interface Client {
   subscriptions: number;
   unsent_bytes: number;
   memory_bytes: number;
+  commands: number;
+  bytes_received: number;
+  bytes_sent: number;
 }
 
 export interface CommandCost {
@@ -116,6 +119,7 @@ export interface CommandCost {
   micros: number;
   failed: number;
   rejected: number;
+  internal: boolean;
 }
 
 export interface SlowRequest {
@@ -251,6 +255,7 @@ export interface Value {
   description?: string;
   rows?: string[][];
   cut?: [row: number, column: number, size: number][];
+  field_ttls?: [row: number, expiresAtMs: number][];
   bloom?: BloomFilter;
   next: string | null;
 }
@@ -307,8 +312,12 @@ export interface SearchIndex {
   postings: number;
   bytes: number;
   failures: number;
-  last_failure: { key: string; reason: string } | null;
   backfill: { keys_seen: number; fraction: number } | null;
+}
+
+export interface IndexFailure {
+  key: string;
+  reason: string;
 }
 
 export interface Tally {
@@ -545,6 +554,7 @@ export interface Replies {
   value: Value;
   document: DocumentPage;
   indexes: { next: string | null; indexes: SearchIndex[] };
+  failures: Progress & { items: IndexFailure[] };
   groups: { total: number; next: string | null; groups: Group[] };
   consumers: { total: number; next: string | null; consumers: Consumer[] };
   pending: { total: number; next: string | null; entries: PendingEntry[] };

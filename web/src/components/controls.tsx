@@ -77,9 +77,9 @@ export function SearchField(props: { label: string; value: string; edit: (text: 
 
 /** Holds the text of a field while the user edits it, and follows changes of `value`. */
 export function useDraft(value: string): [string, (text: string) => void] {
-  const [draft, setDraft] = useState(value);
-  useLayoutEffect(() => setDraft(value), [value]);
-  return [draft, setDraft];
+  const [draft, setDraft] = useState({ value, text: value });
+  useLayoutEffect(() => setDraft({ value, text: value }), [value]);
+  return [draft.value === value ? draft.text : value, (text) => setDraft({ value, text })];
 }
 
 /** Moves the focus among the links of a list when the user presses an arrow key, Home or End. */

@@ -4,18 +4,7 @@ import type { Replies } from "../api/types";
 import type { Paging } from "../components/pager";
 import { type Query, useQuery } from "./use-query";
 
-type PagedRoute =
-  | "keys"
-  | "value"
-  | "document"
-  | "indexes"
-  | "entries"
-  | "bytes"
-  | "groups"
-  | "consumers"
-  | "pending"
-  | "clients"
-  | "queues";
+type PagedRoute = "value" | "document" | "entries" | "bytes" | "groups" | "consumers" | "pending";
 
 export type PagedQuery<T> = Query<T> & { paging: Paging };
 
@@ -28,18 +17,27 @@ export function usePages<Route extends PagedRoute>(
   return usePagedQuery<Replies[Route]>(
     JSON.stringify([route, parameters]),
     (cursor) => get(route, { ...parameters, cursor }),
-    intervalMs === undefined ? undefined : () => intervalMs,
+    intervalMs === undefined ? {} : { interval: () => intervalMs },
   );
 }
 
-/** Works like useQuery for each page. `load` also gets the cursor at which the page starts. */
+/** Holds the cursors of the pages from the second to the current one, and their setter. */
+export type Trail = [cursors: string[], set: (cursors: string[]) => void];
+
+/**
+ * Works like useQuery for each page. `load` also gets the cursor at which the page starts. The hook
+ * remembers the page itself, unless the caller passes a `trail`.
+ */
 export function usePagedQuery<T extends { next: string | null }>(
   key: string,
   load: (cursor: string | undefined, previous: T | undefined) => Promise<T>,
-  interval?: (data: T) => number | null,
+  { interval, trail }: { interval?: (data: T) => number | null; trail?: Trail } = {},
 ): PagedQuery<T> {
   const [state, setState] = useState({ key, cursors: [] as string[] });
-  const cursors = state.key === key ? state.cursors : [];
+  const [cursors, setCursors]: Trail = trail ?? [
+    state.key === key ? state.cursors : [],
+    (changed) => setState({ key, cursors: changed }),
+  ];
   const cursor = cursors.at(-1);
   const query = useQuery<T>(
     JSON.stringify([key, cursor]),
@@ -49,8 +47,8 @@ export function usePagedQuery<T extends { next: string | null }>(
   const next = query.data?.next ?? null;
   const paging: Paging = {
     label: `Page ${cursors.length + 1}`,
-    previous: cursors.length > 0 ? () => setState({ key, cursors: cursors.slice(0, -1) }) : null,
-    next: next === null ? null : () => setState({ key, cursors: [...cursors, next] }),
+    previous: cursors.length > 0 ? () => setCursors(cursors.slice(0, -1)) : null,
+    next: next === null ? null : () => setCursors([...cursors, next]),
     loading: query.data === undefined && query.error === undefined,
   };
   return { ...query, paging };

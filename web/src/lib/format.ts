@@ -80,6 +80,12 @@ export function utc(ms: number): string {
   return date.toISOString().replace(/\.\d+Z$/, "Z");
 }
 
+/** Formats an expiry time with the time that remains, as in "2026-01-02T03:04:05Z, in 5 s". */
+export function expiry(ms: number, nowMs = Date.now()): string {
+  const seconds = Math.ceil((ms - nowMs) / 1000);
+  return `${utc(ms)}, ${seconds > 0 ? `in ${elapsed(seconds * 1000)}` : "which has passed"}`;
+}
+
 /** Turns an identifier such as `range_deleted` into a label such as "Range deleted". */
 export function label(identifier: string): string {
   return capitalize(identifier.replace(/[_-]/g, " "));

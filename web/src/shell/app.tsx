@@ -1,9 +1,12 @@
 import { useLayoutEffect, useState } from "preact/hooks";
-import { clearCredentials, get, hasCredentials, rejections } from "../api/client";
+import { clearCredentials, hasCredentials, rejections } from "../api/client";
 import { ErrorNotice, Spinner } from "../components/states";
-import { useQuery } from "../hooks/use-query";
+import { useReply } from "../hooks/use-query";
 import { Frame } from "./frame";
 import { Login } from "./login";
+
+// The rights of the user may change, and a cluster may become sharded.
+const SESSION_MS = 3000;
 
 /** Shows the login form until the server accepts the user, and then the views. */
 export function App() {
@@ -22,7 +25,7 @@ export function App() {
 }
 
 function SessionGate({ endSession }: { endSession: (expired: boolean) => void }) {
-  const session = useQuery("session", () => get("session"));
+  const session = useReply("session", {}, SESSION_MS);
   useLayoutEffect(() => rejections.subscribe(() => endSession(hasCredentials())), [endSession]);
 
   if (session.data) {

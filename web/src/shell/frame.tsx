@@ -16,7 +16,7 @@ import { KeysView } from "../views/keys/keys-view";
 import { OverviewView } from "../views/overview/overview-view";
 import { catchUp, extend, follows, type Timeline } from "../views/overview/timeline";
 import { QueuesView } from "../views/queues/queues-view";
-import { ShardScope } from "../views/shards/shard-scope";
+import { ReplicaScope, WithShards } from "../views/shards/shard-scope";
 import { ShardsView } from "../views/shards/shards-view";
 import { TableView } from "../views/table/table-view";
 import { TreeView } from "../views/tree/tree-view";
@@ -51,6 +51,9 @@ export function Frame({ session, logOut }: { session: Session; logOut: (() => vo
     // Rates need two samples, so the second one follows sooner.
     return samples.length < 2 ? OVERVIEW_MS / 4 : OVERVIEW_MS;
   });
+
+  // A view loads its data again when it may show other keys.
+  const scope = JSON.stringify([session.sharded, session.admin, session.read_prefixes]);
 
   const page = `${current.view} ${current.parameters.number ?? ""}`;
   const shownPage = useRef(page);
@@ -91,7 +94,7 @@ export function Frame({ session, logOut }: { session: Session; logOut: (() => vo
         )}
         <div class={lost === null ? "view" : "view stale"}>
           <Boundary route={current}>
-            <View route={current} timeline={timeline} />
+            <View key={scope} route={current} timeline={timeline} />
           </Boundary>
         </div>
       </main>
@@ -118,21 +121,25 @@ function View({ route, timeline }: { route: Route; timeline: Query<Timeline> }) 
       return <OverviewView timeline={timeline} />;
     case "tree":
       return (
-        <ShardScope>
-          <TreeView parameters={route.parameters} />
-        </ShardScope>
+        <WithShards>
+          <ReplicaScope>
+            <TreeView parameters={route.parameters} />
+          </ReplicaScope>
+        </WithShards>
       );
     case "table":
       return (
-        <ShardScope>
-          <TableView parameters={route.parameters} />
-        </ShardScope>
+        <WithShards>
+          <ReplicaScope>
+            <TableView parameters={route.parameters} />
+          </ReplicaScope>
+        </WithShards>
       );
     case "keys":
       return (
-        <ShardScope>
+        <WithShards>
           <KeysView parameters={route.parameters} />
-        </ShardScope>
+        </WithShards>
       );
     case "cluster":
       return <ClusterView />;
@@ -140,9 +147,11 @@ function View({ route, timeline }: { route: Route; timeline: Query<Timeline> }) 
       return <ShardsView />;
     case "events":
       return (
-        <ShardScope>
-          <EventsView parameters={route.parameters} />
-        </ShardScope>
+        <WithShards>
+          <ReplicaScope>
+            <EventsView parameters={route.parameters} />
+          </ReplicaScope>
+        </WithShards>
       );
     case "clients":
       return <ClientsView parameters={route.parameters} timeline={timeline} />;
@@ -150,15 +159,15 @@ function View({ route, timeline }: { route: Route; timeline: Query<Timeline> }) 
       return <CommandsView parameters={route.parameters} />;
     case "queues":
       return (
-        <ShardScope>
+        <WithShards>
           <QueuesView />
-        </ShardScope>
+        </WithShards>
       );
     case "indexes":
       return (
-        <ShardScope>
+        <WithShards>
           <IndexesView />
-        </ShardScope>
+        </WithShards>
       );
     default:
       return (

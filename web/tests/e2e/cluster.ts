@@ -35,6 +35,7 @@ export async function clusterTests(scenario: Scenario): Promise<void> {
       await tab.sees("Failover", tab.region("Elections"));
       await tab.sees("Silent", tab.region(`Member ${addressOf(leader)}`));
       await tab.sees("needs attention", tab.region("Health"));
+      await tab.sees(`(${addressOf(leader)}) has been silent`, tab.region("Health"));
 
       await other.kill();
       await tab.sees("The cluster has no leader.", tab.region("Health"));

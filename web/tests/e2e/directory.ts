@@ -32,7 +32,7 @@ export async function directoryTests(scenario: Scenario): Promise<void> {
     await tab.sees("A directory runs no commands");
     await tab.go("keys?pattern=*399");
     await tab.sees("value-of-399", tab.region("Key list"));
-    await tab.sees("user:400", tab.region("Sizes"));
+    await tab.sees(/match \*399Keys1Size/, tab.region("Sizes"));
     await tab.go("cluster");
     await tab.sees("A directory has no cluster status");
     await tab.go("tree");

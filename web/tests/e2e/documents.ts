@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { Server } from "../support/programs";
+import { Server, setMany } from "../support/programs";
 import type { Scenario } from "../support/tab";
 
 const MARKUP = "<img/src=x/onerror=alert(1)>";
@@ -52,14 +52,26 @@ export async function documentTests(scenario: Scenario): Promise<void> {
       `FT.CREATE ${MARKUP} PREFIX 1 shell: SCHEMA size AS length NUMERIC SORTABLE`,
       "HSET shell:conch size 30",
       "HSET shell:whelk size large",
+      "HSET shell:murex size small",
     );
     const card = tab.region(`Index ${MARKUP} in database 0`);
-    await tab.sees(/Hashes in database 0 under shell:.*Ready.*Documents1.*failures1/, card);
+    await tab.sees(/Hashes in database 0 under shell:.*Ready.*Documents1.*failures2/, card);
     await card.getByText("1 field").click();
     await tab.sees("lengthsizeNUMERICSORTABLE", card.getByRole("row"));
     assert.equal(await tab.page.locator("main img").count(), 0);
+    await tab.sees(/shell:murex\. Field length: Invalid.*shell:whelk/, card);
+    server.send("HSET shell:murex size 8");
+    await tab.link("shell:murex").waitFor({ state: "detached" });
     await tab.link("shell:whelk").click();
     await tab.sees("sizelarge", tab.region("Key details"));
+  });
+
+  await scenario("the commands mark the server's own work", async (tab) => {
+    // FT.CREATE itself would finish a small backfill.
+    server.send(...["a", "b", "c", "d"].map((prefix) => setMany(prefix, 5000)));
+    server.send("FT.CREATE later SCHEMA size TAG");
+    await tab.open(server.url, "commands");
+    await tab.sees("BEACH.SWEEP The server's own work", tab.page.getByRole("row"));
   });
 
   await scenario("a backfill shows its progress", async (tab) => {

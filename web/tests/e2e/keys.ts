@@ -25,6 +25,10 @@ export async function keyTests(scenario: Scenario): Promise<void> {
     "DEL gone",
     "SELECT 3",
     "SET elsewhere three",
+    "SELECT 5",
+    String.raw`MSET 'odd:App\Models\User' 1 odd:cart[1] 2 odd:what? 3 odd:cart2 4`,
+    ...Array.from({ length: 12 }, (_, index) => `SET user:${index + 9}:name x`),
+    "HSET user:10:cart kept 1 brief 2",
   );
 
   await scenario("a read is explained, with every stored version", async (tab) => {
@@ -86,6 +90,76 @@ export async function keyTests(scenario: Scenario): Promise<void> {
     await tab.sees("This database is empty");
   });
 
+  await scenario("the list keeps its page across a reload and the history", async (tab) => {
+    await tab.open(server.url, "keys?prefix=user:");
+    const list = tab.region("Key list");
+    for (const shown of ["value-of-49", "value-of-99"]) {
+      await tab.sees(shown, list);
+      await list.getByRole("button", { name: "Next" }).click();
+    }
+    await tab.link(/^0110/).click();
+    await tab.page.reload();
+    await tab.sees(/value-of-110.*Page 3/, list);
+    await tab.page.goBack();
+    await tab.region("Sizes").waitFor();
+    await tab.sees(/value-of-110.*Page 3/, list);
+    await list.getByRole("button", { name: "Previous" }).click();
+    await tab.sees(/value-of-50.*Page 2/, list);
+  });
+
+  await scenario("a key is found as it is shown, and by a pattern", async (tab) => {
+    const list = tab.region("Key list");
+    const raw = String.raw;
+    for (const [text, shown] of [
+      [raw`odd:App\\Models\\User`, raw`App\\Models\\User1`],
+      [raw`odd:App\Models`, raw`App\\Models\\User1`],
+      [raw`*App\\Models*`, /1 match in.*odd:App/],
+      ["odd:cart[1]", /1 match in.*odd:cart\[1\]/],
+      ["odd:cart[23]", /1 match in.*odd:cart2/],
+      [raw`*cart\[*`, /1 match in.*odd:cart\[1\]/],
+      ["odd:what?", /1 match in.*odd:what\?/],
+      ["user:1?:name", "10 matches"],
+      ["what?", "No key matches"],
+    ] as const) {
+      await tab.open(server.url, "keys?db=5&prefix=nothing");
+      await tab.sees("No key has this prefix", list);
+      await tab.page.getByRole("searchbox").fill(text);
+      await tab.page.keyboard.press("Enter");
+      await tab.sees(shown, list);
+    }
+    await tab.link("Search for it anywhere in a key").click();
+    await tab.sees(/1 match in.*odd:what\?/, list);
+  });
+
+  await scenario("a type applies together with the typed text, also to the sizes", async (tab) => {
+    await tab.open(server.url, "keys?db=5");
+    await tab.sees("odd:", tab.region("Sizes"));
+    await tab.page.getByRole("searchbox").fill("*cart*");
+    await tab.page.getByLabel("Type").selectOption("string");
+    await tab.sees("2 matches", tab.region("Key list"));
+    await tab.sees(/The string keys that match \*cart\*Keys2Size/, tab.region("Sizes"));
+    await tab.region("Sizes").getByRole("link").click();
+    await tab.sees("2 matches in 4 keys", tab.region("Key list"));
+  });
+
+  await scenario("an open key can be read again, also on a phone", async (tab) => {
+    server.send("SELECT 5", "HEXPIRE user:10:cart 7300 FIELDS 1 brief");
+    await tab.open(server.url, "keys?db=5");
+    const details = tab.region("Key details");
+    await tab.page.getByRole("searchbox").fill("user:10:cart");
+    await tab.button("Open as key").click();
+    await tab.sees(/^brief2Expires at \S+Z, in 2 h/, details.getByRole("row"));
+    await tab.sees(/^kept1$/, details.getByRole("row"));
+    server.send("SELECT 5", "HSET user:10:cart kept again");
+    await tab.button("Open as key").click();
+    await tab.sees("keptagain", details);
+    await tab.onPhone(async () => {
+      server.send("SELECT 5", "HSET user:10:cart kept third");
+      await tab.button("Reload the key").click();
+      await tab.sees("keptthird", details);
+    });
+  });
+
   await scenario("values of every type are shown, also binary ones", async (tab) => {
     await tab.open(server.url, "keys");
     const details = tab.region("Key details");
@@ -95,7 +169,7 @@ export async function keyTests(scenario: Scenario): Promise<void> {
     await tab.link(/^\(empty\)/).click();
     await tab.sees("empty-key", details);
     for (const [key, shown] of Object.entries({
-      json: /Expires at.*"id": 12345678901234567890/s,
+      json: /Expires at \S+Z, in 1 d 3 h.*"id": 12345678901234567890/s,
       hash: /1 field.*cityTurin/,
       set: /1 member.*conch/,
       zset: /sorted set.*whelk2\.5/,

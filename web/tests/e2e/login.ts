@@ -16,8 +16,9 @@ export async function loginTests(scenario: Scenario): Promise<void> {
   const hash = run("beachd", ["--hash-password"], `${PASSWORD}\n`).trim();
   const user = (name: string, right: string) => `[${name}]\npassword-hash = "${hash}"\n${right}\n`;
   const admin = user("ops", "admin = true");
+  const audit = user("audit", 'read = [""]');
   const usersFile = join(newDirectory(), "users.toml");
-  writeFileSync(usersFile, admin + user("shop", 'read = ["cart:"]') + user("audit", 'read = [""]'));
+  writeFileSync(usersFile, admin + user("shop", 'read = ["cart:"]') + audit);
   const server = await Server.start({ "users-file": usersFile });
   server.send(`AUTH ops "${PASSWORD}"`, "MSET cart:1 shells salary:1 private", "BEACH.FLUSH");
 
@@ -52,6 +53,11 @@ export async function loginTests(scenario: Scenario): Promise<void> {
     await tab.go("keys?pattern=*:1");
     await tab.sees("1 match in 1 key.", tab.region("Key list"));
     assert.doesNotMatch(await tab.page.locator("body").innerText(), /salary/);
+    server.send(`AUTH ops "${PASSWORD}"`, "SET price:1 5");
+    writeFileSync(usersFile, admin + user("shop", 'read = ["cart:", "price:"]') + audit);
+    server.signal("SIGHUP");
+    await tab.sees("begin with cart: or price:");
+    await tab.sees("2 matches", tab.region("Key list"));
     for (const [view, refusal] of Object.entries({
       overview: "Only an admin may see the slow log",
       tree: "may see the LSM tree",
@@ -70,8 +76,7 @@ export async function loginTests(scenario: Scenario): Promise<void> {
 
     writeFileSync(usersFile, admin);
     server.signal("SIGHUP");
-    await server.printed(/ reloaded/);
-    await tab.go("events");
+    await server.printed(/ reloaded.* reloaded/s);
     await tab.sees("The server no longer accepts your password.");
   });
 }

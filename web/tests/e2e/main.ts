@@ -12,6 +12,7 @@ import { keyTests } from "./keys";
 import { loginTests } from "./login";
 import { onCallTests } from "./on-call";
 import { queueTests } from "./queues";
+import { shardTests } from "./shards";
 import { treeTests } from "./tree";
 
 const GROUPS = {
@@ -24,6 +25,7 @@ const GROUPS = {
   login: loginTests,
   directory: directoryTests,
   cluster: clusterTests,
+  shards: shardTests,
   connection: connectionTests,
 };
 

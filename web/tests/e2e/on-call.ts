@@ -84,6 +84,22 @@ export async function onCallTests(scenario: Scenario): Promise<void> {
     assert.equal(await tab.page.locator("main img").count(), 0);
   });
 
+  await scenario("the busiest client comes first, with its rate", async (tab) => {
+    await tab.open(server.url, "clients");
+    const rows = tab.region("Client list").getByRole("row");
+    const stops = [server.repeat("BRPOP", "empty", "0")];
+    try {
+      await tab.sees("BRPOP", rows);
+      stops.push(server.repeat("GET", "user:0001"));
+      await tab.sees(/\d\/s.*B\/s.*GET/, rows.nth(1));
+      await tab.button("Oldest first").click();
+      await tab.sees("BRPOP", rows.nth(1));
+    } finally {
+      for (const stop of stops) stop();
+    }
+    await tab.sees("No clients");
+  });
+
   await scenario("the keyboard leads to the blocked clients and the commands", async (tab) => {
     const stopWaiting = server.repeat("BLPOP", "empty", "0");
     try {

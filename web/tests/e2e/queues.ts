@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Server } from "../support/programs";
-import type { Scenario } from "../support/tab";
+import { PHONE_WIDTH, type Scenario } from "../support/tab";
 
 const MARKUP = "<img/src=x/onerror=alert(1)>";
 
@@ -17,7 +17,7 @@ export async function queueTests(scenario: Scenario): Promise<void> {
     await tab.sees(/Receipts are off.*No queues/);
     const stopWaiting = plain.repeat("BRPOP", "celery", "0");
     try {
-      await tab.sees(/celery No receipts 0list0–100/, tab.page.getByRole("row"));
+      await tab.sees(/celery No receipts 0–1000list/, tab.page.getByRole("row"));
     } finally {
       stopWaiting();
     }
@@ -31,9 +31,9 @@ export async function queueTests(scenario: Scenario): Promise<void> {
     holding.send(`RPUSH "${MARKUP}" a b c`, `LPOP "${MARKUP}" 2`);
     await tab.open(holding.url, "queues");
     const rows = tab.page.getByRole("row");
-    await tab.sees(/queue:mail\s*0list12 h/, rows);
+    await tab.sees(/queue:mail\s*12 h/, rows);
     await tab.sees(/schedule.*Due in 1 h/, rows);
-    await tab.sees(/alert\(1\)>\s*0list1Unknown01 \(2 jobs\)oldest/, rows);
+    await tab.sees(/alert\(1\)>\s*1Unknown01 \(2 jobs\)oldest/, rows);
     await tab.sees(/Written1/, tab.region("Receipts of this node"));
     await tab.sees(/key:<img.*10 min.*strict mode/, tab.region("Options"));
     holding.send(`SET "${MARKUP}" overwritten`);
@@ -48,6 +48,22 @@ export async function queueTests(scenario: Scenario): Promise<void> {
 
   await scenario("a returned receipt is counted", async (tab) => {
     await tab.open(returning.url, "queues");
-    await tab.sees(/queue:lost\s*0list1Unknown001latest/, tab.page.getByRole("row"));
+    await tab.sees(/queue:lost\s*1Unknown001latest/, tab.page.getByRole("row"));
+  });
+
+  await scenario("a phone shows the lengths, and keeps the views' names apart", async (tab) => {
+    await tab.open(returning.url, "queues");
+    await tab.onPhone(async () => {
+      const length = await tab.page.locator("th", { hasText: "Length" }).boundingBox();
+      assert(length && length.x + length.width < PHONE_WIDTH);
+      const margins = await tab.page.locator(".sidebar nav a").evaluateAll((links) =>
+        links.map((link) => {
+          const label = document.createRange();
+          label.selectNodeContents(link);
+          return link.getBoundingClientRect().width - label.getBoundingClientRect().width;
+        }),
+      );
+      assert(Math.min(...margins) >= 4, margins.join(" "));
+    });
   });
 }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { type Browser, chromium, type Locator, type Page, type Request } from "playwright-core";
 import { setting, TIMEOUT_MS } from "./programs";
 
+export const PHONE_WIDTH = 360;
 const FILES = ["", "app.js", "app.css", "icon.svg"];
 
 function documentedPaths(): string[] {
@@ -77,6 +78,14 @@ export class Tab {
   /** Allows the browser's own messages about failed requests, until the tab leaves the page. */
   expectFailedRequests(pattern: RegExp): void {
     this.expectedFailures = pattern;
+  }
+
+  /** Runs some steps with the screen of a small phone. */
+  async onPhone(steps: () => Promise<void>): Promise<void> {
+    const size = this.page.viewportSize();
+    await this.page.setViewportSize({ width: PHONE_WIDTH, height: 740 });
+    await steps();
+    if (size) await this.page.setViewportSize(size);
   }
 
   /** Runs a test, and then fails if the page broke a rule. */

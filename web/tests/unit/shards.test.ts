@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Shard, ShardReplica, Sharding } from "../../src/api/types";
-import { changesOf, readableOn } from "../../src/views/shards/model";
+import { BY_KEY, byDatabase, mergePages } from "../../src/lib/merge";
+import { changesOf, readableOn, slotOf } from "../../src/views/shards/model";
 
 function replica(node: string, state = "live", snapshot_bytes = 0): ShardReplica {
   return { node, voter: state === "live", state, snapshot_bytes_done: 1024, snapshot_bytes };
@@ -40,4 +41,40 @@ void test("each split, purge and copy is listed with its progress", () => {
       [3, "Copy", 0.25],
     ],
   );
+});
+
+void test("a key has the slot that CLUSTER KEYSLOT reports", () => {
+  assert.deepEqual(["123456789", "foo", "a{foo}{b}", ""].map(slotOf), [12739, 12182, 12182, 0]);
+  assert.notEqual(slotOf("{}{foo}"), slotOf("foo"));
+  assert.equal(slotOf("é"), slotOf(String.raw`\xc3\xa9`));
+});
+
+void test("merged pages list each key once and in order, however early a shard stops", () => {
+  const keys = ["", String.raw`\x00`, "a", "b", "c", "d", "é", String.raw`\xff`];
+  const shards = [[0, 1, 2, 7], [2, 3, 5], [4, 6], []].map((own) =>
+    keys.filter((_, index) => own.includes(index)),
+  );
+  for (const limit of [1, 2, 3, 9]) {
+    for (const size of [1, 2, 9]) {
+      const listed: string[] = [];
+      for (let cursor: string | null = ""; cursor !== null;) {
+        const first: number = keys.indexOf(cursor);
+        const pages = shards.map((own) => {
+          const rest = own.filter((key) => keys.indexOf(key) >= first);
+          return { items: rest.slice(0, size).map((key) => ({ key })), next: rest[size] ?? null };
+        });
+        const page = mergePages(pages, limit, BY_KEY);
+        assert(page.items.length <= limit);
+        listed.push(...page.items.map(({ key }) => key));
+        cursor = page.next;
+      }
+      assert.deepEqual(listed, keys);
+    }
+  }
+});
+
+void test("database 10 comes after database 2", () => {
+  const pages = [10, 2].map((db) => ({ items: [{ db }], next: null }));
+  const order = byDatabase<{ db: number }>(() => "jobs");
+  assert.deepEqual(mergePages(pages, 1, order), { items: [{ db: 2 }], next: "10:jobs" });
 });

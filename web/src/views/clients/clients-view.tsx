@@ -1,13 +1,14 @@
-import type { Client } from "../../api/types";
+import { get } from "../../api/client";
+import type { Client, Replies } from "../../api/types";
 import { Chart } from "../../components/chart";
 import { Choice, SearchField } from "../../components/controls";
 import { EscapedText } from "../../components/escaped-text";
 import { Badge, Card, DataTable, PageHeader } from "../../components/layout";
 import { Pager } from "../../components/pager";
 import { Empty, Loaded, NeedsRight } from "../../components/states";
-import { usePages } from "../../hooks/use-pages";
+import { usePagedQuery } from "../../hooks/use-pages";
 import type { Query } from "../../hooks/use-query";
-import { bytes, compact, count, elapsed, label } from "../../lib/format";
+import { bytes, compact, count, elapsed, integer, label } from "../../lib/format";
 import { href, type Route } from "../../lib/route";
 import { replaceRoute } from "../../shell/browser";
 import { useSession } from "../../shell/session";
@@ -22,6 +23,16 @@ const TONES: Record<string, string> = {
   monitor: "ok",
   normal: "neutral",
 };
+
+const ORDERS: [id: string, title: string][] = [
+  ["commands", "By commands"],
+  ["bytes_received", "By bytes received"],
+  ["bytes_sent", "By bytes sent"],
+  ["age", "Oldest first"],
+];
+
+/** Holds a page of clients, and the clients of the reply before it. */
+type ClientPage = Replies["clients"] & { earlier: Client[] };
 
 type Props = Pick<Route, "parameters">;
 
@@ -45,7 +56,26 @@ function Connections({ timeline: { samples } }: { timeline: Timeline }) {
   );
 }
 
-function ClientRow({ client }: { client: Client }) {
+interface RowProps {
+  client: Client;
+  earlier: Client | undefined;
+}
+
+/** Shows a total of a client, and its rate since the earlier reply. */
+function Total(props: RowProps & { field: "commands" | "bytes_received" | "bytes_sent" }) {
+  const { client, earlier = client, field } = props;
+  const rate =
+    ((client[field] - earlier[field]) * 1000) / Math.max(client.age_ms - earlier.age_ms, 1);
+  const [total, perSecond] = field === "commands" ? [integer, compact] : [bytes, bytes];
+  return (
+    <td class="number">
+      {total(client[field])}
+      {rate > 0 && <div class="muted small">{perSecond(rate)}/s</div>}
+    </td>
+  );
+}
+
+function ClientRow({ client, earlier }: RowProps) {
   const { name, library, library_version: version, subscriptions, unsent_bytes: unsent } = client;
   return (
     <tr>
@@ -56,6 +86,9 @@ function ClientRow({ client }: { client: Client }) {
           {[name && client.address, `${library} ${version}`.trim()].filter(Boolean).join(" · ")}
         </div>
       </td>
+      <Total client={client} earlier={earlier} field="commands" />
+      <Total client={client} earlier={earlier} field="bytes_received" />
+      <Total client={client} earlier={earlier} field="bytes_sent" />
       <td>
         <Badge tone={TONES[client.state]}>{client.paused ? "Paused" : label(client.state)}</Badge>
         {subscriptions > 0 && <div class="muted small">{count(subscriptions, "subscription")}</div>}
@@ -73,13 +106,16 @@ function ClientRow({ client }: { client: Client }) {
   );
 }
 
-function ClientTable({ clients }: { clients: Client[] }) {
+function ClientTable({ clients, earlier }: ClientPage) {
   return (
     <DataTable label="Clients">
       <thead>
         <tr>
           <th class="number">ID</th>
           <th>Client</th>
+          <th class="number">Commands</th>
+          <th class="number">Received</th>
+          <th class="number">Sent</th>
           <th>State</th>
           <th>Latest command</th>
           <th class="number">Idle</th>
@@ -91,7 +127,11 @@ function ClientTable({ clients }: { clients: Client[] }) {
       </thead>
       <tbody>
         {clients.map((client) => (
-          <ClientRow key={client.id} client={client} />
+          <ClientRow
+            key={client.id}
+            client={client}
+            earlier={earlier.find(({ id }) => id === client.id)}
+          />
         ))}
       </tbody>
     </DataTable>
@@ -99,10 +139,21 @@ function ClientTable({ clients }: { clients: Client[] }) {
 }
 
 function ClientList({ parameters }: Props) {
-  const { state = "", text = "" } = parameters;
+  const { state = "", text = "", order = "commands" } = parameters;
   // The server expects escaped text, and would reject a backslash that is not yet complete.
-  const filters = { state, text: text.replaceAll("\\", "\\\\") };
-  const query = usePages("clients", { ...filters, limit: 50 }, POLL_MS);
+  const filters = {
+    state,
+    order: order === "age" ? undefined : order,
+    text: text.replaceAll("\\", "\\\\"),
+  };
+  const query = usePagedQuery<ClientPage>(
+    JSON.stringify(filters),
+    async (cursor, previous) => ({
+      ...(await get("clients", { ...filters, cursor, limit: 50 })),
+      earlier: previous?.clients ?? [],
+    }),
+    { interval: () => POLL_MS },
+  );
   const filter = (change: Route["parameters"]) =>
     replaceRoute(href("clients", { ...parameters, ...change }));
   return (
@@ -119,14 +170,20 @@ function ClientList({ parameters }: Props) {
           choose={(value) => filter({ state: value || undefined })}
           options={["", ...Object.keys(TONES)].map((id) => [id, label(id || "all")])}
         />
+        <Choice
+          label="Order"
+          current={order}
+          choose={(value) => filter({ order: value })}
+          options={ORDERS}
+        />
       </div>
       <Loaded query={query}>
-        {({ clients, next, examined }) =>
-          clients.length > 0 ? (
-            <ClientTable clients={clients} />
+        {(page) =>
+          page.clients.length > 0 ? (
+            <ClientTable {...page} />
           ) : (
-            <Empty icon="plug" title={examined > 0 ? "No client matches" : "No clients"}>
-              {next !== null && "The search has stopped early. Choose Next to continue it."}
+            <Empty icon="plug" title={page.examined > 0 ? "No client matches" : "No clients"}>
+              {page.next !== null && "The search has stopped early. Choose Next to continue it."}
             </Empty>
           )
         }
@@ -140,7 +197,10 @@ export function ClientsView({ parameters, timeline }: Props & { timeline: Query<
   const { mode, admin } = useSession();
   return (
     <>
-      <PageHeader title="Clients" subtitle="The connections of this server, oldest first." />
+      <PageHeader
+        title="Clients"
+        subtitle="The connections of this server, with their totals since they connected."
+      />
       {mode === "directory" ? (
         <Empty icon="plug" title="A directory has no clients">
           Open the inspector of a running beachd to see its connections.

@@ -2,15 +2,15 @@ import { get } from "../../api/client";
 import type { Cluster } from "../../api/types";
 import { Chart } from "../../components/chart";
 import { Badge, Card, Facts, Headline, PageHeader } from "../../components/layout";
-import { Message } from "../../components/message";
 import { Pager } from "../../components/pager";
 import { Empty, Loaded } from "../../components/states";
 import { useSlice } from "../../hooks/use-pages";
 import { useQuery } from "../../hooks/use-query";
-import { bytes, compact, duration, integer, label, moment, sentence } from "../../lib/format";
+import { bytes, compact, duration, integer, label, moment } from "../../lib/format";
 import { useSession } from "../../shell/session";
 import { type LeaderChange, leaderChanges } from "./elections";
 import { MemberCard, memberName } from "./member-card";
+import { Problems } from "./problems";
 
 const POLL_MS = 1000;
 const WINDOW_MS = 5 * 60_000;
@@ -53,7 +53,7 @@ function describe(cluster: Cluster, change: LeaderChange): string {
 }
 
 function Health({ cluster }: { cluster: Cluster }) {
-  const { leader, healthy, problems, members } = cluster.status;
+  const { leader, healthy, members } = cluster.status;
   const voters = members.filter((member) => member.voter);
   const live = voters.filter((member) => member.live).length;
   const reachable = `This node can reach ${live} of ${voters.length} voters, including itself.`;
@@ -71,15 +71,7 @@ function Health({ cluster }: { cluster: Cluster }) {
           : `The leader is ${nameOf(cluster, leader)}.`}{" "}
         {voters.length > 0 && reachable}
       </p>
-      {problems.length > 0 && (
-        <ul>
-          {problems.map((problem) => (
-            <li>
-              <Message text={sentence(problem)} />
-            </li>
-          ))}
-        </ul>
-      )}
+      <Problems status={cluster.status} />
     </Headline>
   );
 }

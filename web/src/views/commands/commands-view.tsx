@@ -1,7 +1,7 @@
 import { get } from "../../api/client";
 import type { CommandCost } from "../../api/types";
 import { Choice } from "../../components/controls";
-import { DataTable, Meter, PageHeader } from "../../components/layout";
+import { Badge, DataTable, Meter, PageHeader } from "../../components/layout";
 import { Pager } from "../../components/pager";
 import { Empty, Loaded } from "../../components/states";
 import { useSlice } from "../../hooks/use-pages";
@@ -36,16 +36,21 @@ function CostTable({ costs, periodMs }: { costs: CommandCost[]; periodMs: number
           </tr>
         </thead>
         <tbody>
-          {page.map(({ name, calls, micros, failed, rejected }) => (
+          {page.map(({ name, calls, micros, failed, rejected, internal }) => (
             <tr key={name}>
-              <td class="mono">{name.toUpperCase()}</td>
+              <td>
+                <span class="mono">{name.toUpperCase()}</span>{" "}
+                {internal && <Badge>The server's own work</Badge>}
+              </td>
               <td class="share">
                 <Meter fraction={micros / Math.max(total, 1)} label={`Share of ${name}`} />
               </td>
               <td class="number">{duration(micros)}</td>
               <td class="number">{calls > 0 ? duration(micros / calls) : "–"}</td>
-              <td class="number">{integer(calls)}</td>
-              <td class="number">{compact((calls * 1000) / Math.max(periodMs, 1))}</td>
+              <td class="number">{internal && calls === 0 ? "–" : integer(calls)}</td>
+              <td class="number">
+                {internal && calls === 0 ? "–" : compact((calls * 1000) / Math.max(periodMs, 1))}
+              </td>
               <td class="number">{integer(failed)}</td>
               <td class="number">{integer(rejected)}</td>
             </tr>
@@ -92,7 +97,8 @@ function Costs({ recent, parameters }: Props & { recent: Recent }) {
       <p class="muted small">
         {periodMs > 0 && `The figures cover ${elapsed(periodMs)}. `}
         {before && "They begin at the earliest when you opened this view. "}
-        The time of a script or transaction includes the commands in it.
+        The time of a script or transaction includes the commands in it. The server's own work
+        includes building indexes and deleting expired keys.
       </p>
     </section>
   );

@@ -25,10 +25,10 @@ export function costsSince(before: Totals | undefined, after: Totals): CommandCo
   const old = new Map(before?.commands.map((cost) => [cost.name, cost] as const));
   return after.commands
     .map((cost) => {
-      const growth = (field: Exclude<keyof CommandCost, "name">) =>
+      const growth = (field: Exclude<keyof CommandCost, "name" | "internal">) =>
         Math.max(cost[field] - (old.get(cost.name)?.[field] ?? 0), 0);
       return {
-        name: cost.name,
+        ...cost,
         calls: growth("calls"),
         micros: growth("micros"),
         failed: growth("failed"),

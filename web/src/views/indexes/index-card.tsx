@@ -1,9 +1,9 @@
 import type { IndexField, SearchIndex } from "../../api/types";
 import { EscapedText } from "../../components/escaped-text";
 import { Badge, DataTable, Facts, Meter } from "../../components/layout";
-import { Notice } from "../../components/states";
-import { bytes, count, integer, percent, sentence } from "../../lib/format";
+import { bytes, count, integer, percent } from "../../lib/format";
 import { href } from "../../lib/route";
+import { Failures } from "./failures";
 
 function Coverage({ index: { db, on, prefixes, aliases } }: { index: SearchIndex }) {
   return (
@@ -72,7 +72,7 @@ function Fields({ fields }: { fields: IndexField[] }) {
 }
 
 export function IndexCard({ index }: { index: SearchIndex }) {
-  const { db, name, backfill, last_failure: failure } = index;
+  const { db, name, backfill } = index;
   return (
     <section class="card" aria-label={`Index ${name} in database ${db}`}>
       <div class="card-header">
@@ -94,15 +94,7 @@ export function IndexCard({ index }: { index: SearchIndex }) {
           ["ID in raw keys", index.id],
         ]}
       />
-      {failure && (
-        <Notice tone="warning" title="A document was stored but not indexed">
-          The latest one is{" "}
-          <a href={href("keys", { db, key: failure.key })}>
-            <EscapedText text={failure.key} />
-          </a>
-          . {sentence(failure.reason)}
-        </Notice>
-      )}
+      {index.failures > 0 && <Failures index={index} />}
       <Fields fields={index.fields} />
     </section>
   );

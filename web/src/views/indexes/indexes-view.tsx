@@ -1,34 +1,49 @@
+import { getEach } from "../../api/client";
+import type { SearchIndex } from "../../api/types";
 import { PageHeader } from "../../components/layout";
 import { Pager } from "../../components/pager";
 import { Empty, Loaded } from "../../components/states";
-import { usePages } from "../../hooks/use-pages";
+import { usePagedQuery } from "../../hooks/use-pages";
+import { byDatabase, mergePages } from "../../lib/merge";
 import { useSession } from "../../shell/session";
+import { Elsewhere, useCoverage } from "../shards/shard-scope";
 import { IndexCard } from "./index-card";
 
 const POLL_MS = 2000;
 const PAGE_SIZE = 20;
+const BY_NAME = byDatabase(({ name }: SearchIndex) => name);
 
 function NoIndexes() {
-  const { sharded, reads_all } = useSession();
+  const { reads_all } = useSession();
   return (
-    <Empty icon="search" title={sharded ? "No indexes in this shard" : "No indexes"}>
+    <Empty icon="search" title="No indexes">
       FT.CREATE creates an index.
-      {sharded && " An index belongs to the shard that holds its whole database."}
       {!reads_all && " You see only the indexes whose keys you may all read."}
     </Empty>
   );
 }
 
 export function IndexesView() {
-  const query = usePages("indexes", { limit: PAGE_SIZE }, POLL_MS);
+  // A hashed database has no indexes.
+  const coverage = useCoverage((shard) => shard.whole_databases.length > 0);
+  const query = usePagedQuery(
+    JSON.stringify(coverage.shards),
+    async (cursor) => {
+      const replies = await getEach(coverage.shards, "indexes", { cursor, limit: PAGE_SIZE });
+      const pages = replies.map(({ indexes, next }) => ({ items: indexes, next }));
+      return mergePages(pages, PAGE_SIZE, BY_NAME);
+    },
+    { interval: () => POLL_MS },
+  );
   return (
     <>
       <PageHeader
         title="Indexes"
         subtitle="A search index covers the hashes or the JSON documents under its prefixes, and changes with each write."
       />
+      <Elsewhere coverage={coverage} subject="indexes" />
       <Loaded query={query}>
-        {({ indexes }) =>
+        {({ items: indexes }) =>
           indexes.length === 0 ? (
             <NoIndexes />
           ) : (

@@ -108,7 +108,7 @@ function Search({ db, name }: { db: string; name: string }) {
   const query = usePagedQuery<ArchiveSearch>(
     JSON.stringify([db, name]),
     (cursor) => get("archive", { db, key: name, cursor }),
-    (search) => (isRunning(search) ? POLL_MS : null),
+    { interval: (search) => (isRunning(search) ? POLL_MS : null) },
   );
   return (
     <>

@@ -1,19 +1,22 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { Tabs } from "../../components/controls";
+import { IconButton, Tabs } from "../../components/controls";
 import { EscapedText } from "../../components/escaped-text";
 import { Icon } from "../../components/icon";
 import { NeedsRight } from "../../components/states";
 import { href } from "../../lib/route";
 import { useSession } from "../../shell/session";
+import { KeyScope, useKeyCoverage } from "../shards/shard-scope";
 import { ArchivedWrites } from "./archived-writes";
 import { linkTo, type Place } from "./place";
 import { ReadPath } from "./read-path";
 import { ValueView } from "./value-view";
 import { Versions } from "./versions";
 
-export function KeyDetails({ place, name }: { place: Place; name: string }) {
+export function KeyDetails(props: { place: Place; name: string; reload: () => void }) {
+  const { place, name, reload } = props;
   const { reads_all } = useSession();
   const { db } = place;
+  const coverage = useKeyCoverage()(db, name);
   const show = ["history", "path", "versions"].find((id) => id === place.show) ?? "value";
   // The engine stores the keys of the other databases, and the empty key, behind a prefix.
   const storedUnchanged = (db === "0" || db === "raw") && name !== "";
@@ -31,9 +34,10 @@ export function KeyDetails({ place, name }: { place: Place; name: string }) {
         <h2>
           <EscapedText text={name} />
         </h2>
-        {reads_all && storedUnchanged && (
-          <a href={href("tree", { key: name })}>Locate in the tree</a>
+        {reads_all && storedUnchanged && coverage.shards.length > 0 && (
+          <a href={href("tree", { key: name, shard: coverage.shards[0] })}>Locate in the tree</a>
         )}
+        <IconButton icon="refresh" label="Reload the key" onClick={reload} />
       </div>
       <Tabs
         label="Details"
@@ -46,15 +50,20 @@ export function KeyDetails({ place, name }: { place: Place; name: string }) {
           ["versions", "Versions"],
         ]}
       />
-      {show === "value" && <ValueView key={`${db} ${name}`} place={place} name={name} />}
-      {show === "history" && <ArchivedWrites db={db} name={name} />}
-      {show === "versions" && <Versions db={db} name={name} />}
-      {show === "path" &&
-        (reads_all ? (
-          <ReadPath db={db} name={name} />
-        ) : (
-          <NeedsRight right="reads_all" subject="the path of a read" />
-        ))}
+      {show === "history" ? (
+        <ArchivedWrites db={db} name={name} />
+      ) : (
+        <KeyScope coverage={coverage}>
+          {show === "value" && <ValueView key={`${db} ${name}`} place={place} name={name} />}
+          {show === "versions" && <Versions db={db} name={name} />}
+          {show === "path" &&
+            (reads_all ? (
+              <ReadPath db={db} name={name} />
+            ) : (
+              <NeedsRight right="reads_all" subject="the path of a read" />
+            ))}
+        </KeyScope>
+      )}
     </section>
   );
 }

@@ -1,21 +1,35 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { get } from "../../api/client";
+import { getEach } from "../../api/client";
 import type { KeySummary } from "../../api/types";
 import { moveFocus } from "../../components/controls";
 import { EscapedText } from "../../components/escaped-text";
 import { Icon } from "../../components/icon";
 import { Pager } from "../../components/pager";
 import { Empty, Loaded } from "../../components/states";
-import { usePagedQuery, usePages } from "../../hooks/use-pages";
+import { type Trail, usePagedQuery } from "../../hooks/use-pages";
 import { count } from "../../lib/format";
+import { type Matches, SEARCH_PAUSE_MS, searchOn } from "../../lib/matches";
+import { BY_KEY, mergePages } from "../../lib/merge";
+import { replaceRoute } from "../../shell/browser";
 import { useSession } from "../../shell/session";
+import type { Coverage } from "../shards/shard-scope";
 import { crumbs, linkTo, type Place } from "./place";
-import { addMatches, type Matches, PAGE_SIZE, searchesOn } from "./search";
+import { anywhere, patternParameters } from "./search";
 import { TypeBadge, valueSize } from "./value-type";
 
-const SEARCH_PAUSE_MS = 100;
+const PAGE_SIZE = 50;
 
 type Entry = KeySummary | { prefix: string };
+
+interface Props {
+  place: Place;
+  coverage: Coverage;
+}
+
+/** Keeps the list's page in the URL, so that a reload and the browser's history return to it. */
+function trailOf(place: Place): Trail {
+  return [place.pages, (pages) => replaceRoute(linkTo(place, { pages }))];
+}
 
 /** Omits the part of a name up to the last delimiter of the prefix, which the path shows. */
 function relative(name: string, { prefix, delimiter }: Place): string {
@@ -64,11 +78,25 @@ function Item(props: { item: Entry; place: Place; tabStop: boolean }) {
   );
 }
 
-function NoKeys({ place }: { place: Place }) {
-  if (!useSession().reads_all) {
+function SearchAnywhere({ place }: { place: Place }) {
+  const wider = anywhere(place);
+  return wider && <a href={linkTo(place, wider)}>Search for it anywhere in a key</a>;
+}
+
+function NoKeys({ place, coverage }: Props) {
+  const { reads_all } = useSession();
+  if (coverage.elsewhere.length > 0) return <Empty icon="key" title="This node has no such key" />;
+  if (place.pages.length > 0) return <Empty icon="key" title="There are no further keys" />;
+  if (!reads_all) {
     return <Empty icon="key" title="There are no keys here that you may read" />;
   }
-  if (place.prefix !== "") return <Empty icon="search" title="No key has this prefix" />;
+  if (place.prefix !== "") {
+    return (
+      <Empty icon="search" title="No key has this prefix">
+        <SearchAnywhere place={place} />
+      </Empty>
+    );
+  }
   return (
     <Empty icon="key" title="This database is empty">
       Keys appear here after a client has written them.
@@ -89,9 +117,15 @@ function Items({ items, place }: { items: Entry[]; place: Place }) {
   );
 }
 
-function Listing({ place }: { place: Place }) {
+function Listing({ place, coverage }: Props) {
   const { db, prefix, delimiter } = place;
-  const query = usePages("keys", { db, prefix, delimiter, limit: PAGE_SIZE });
+  const filter = { db, prefix, delimiter, limit: PAGE_SIZE };
+  const query = usePagedQuery(
+    JSON.stringify([filter, coverage.shards]),
+    async (cursor) =>
+      mergePages(await getEach(coverage.shards, "keys", { ...filter, cursor }), PAGE_SIZE, BY_KEY),
+    { trail: trailOf(place) },
+  );
   const shownPrefix = useRef(prefix);
   // Opening a group removes the link that had the focus, so the first new link takes it.
   useLayoutEffect(() => {
@@ -105,7 +139,7 @@ function Listing({ place }: { place: Place }) {
       <Loaded query={query}>
         {({ items, next }) =>
           items.length === 0 && next === null ? (
-            <NoKeys place={place} />
+            <NoKeys place={place} coverage={coverage} />
           ) : (
             <Items items={items} place={place} />
           )
@@ -116,14 +150,16 @@ function Listing({ place }: { place: Place }) {
   );
 }
 
-function SearchProgress({ matches }: { matches: Matches }) {
-  const { items, examined, next } = matches;
+function SearchProgress({ matches, coverage }: { matches: Matches<Entry>; coverage: Coverage }) {
+  const { items, examined, next, searching } = matches;
   const found = `${count(items.length, "match", "matches")} in ${count(examined, "key")}.`;
+  const end =
+    coverage.elsewhere.length > 0 ? "Other nodes may have more." : "The search is complete.";
   return (
     <p class="muted small search-progress" role="status">
-      {found} {next === null && "The search is complete."}
-      {searchesOn(matches) && "Searching…"}
-      {next !== null && !searchesOn(matches) && (
+      {found} {next === null && end}
+      {searching && "Searching…"}
+      {next !== null && !searching && (
         <>
           Choose Next to continue from
           <span class="one-line">
@@ -135,31 +171,31 @@ function SearchProgress({ matches }: { matches: Matches }) {
   );
 }
 
-function Search({ place }: { place: Place }) {
+function Search({ place, coverage }: Props) {
   const { db, prefix, pattern, type } = place;
-  const filter = { db, prefix, pattern, type };
-  const query = usePagedQuery<Matches>(
-    JSON.stringify(filter),
-    async (start, previous) => {
-      const unfinished = previous && searchesOn(previous) ? previous : undefined;
-      const cursor = unfinished?.next ?? start;
-      const limit = PAGE_SIZE - (unfinished?.items.length ?? 0);
-      return addMatches(unfinished, await get("search", { ...filter, cursor, limit }));
-    },
-    (matches) => (searchesOn(matches) ? SEARCH_PAUSE_MS : null),
+  const filter = { db, prefix, type, ...patternParameters(pattern) };
+  const request = async (cursor: string | undefined, limit: number) => {
+    const pages = await getEach(coverage.shards, "search", { ...filter, cursor, limit });
+    const examined = pages.reduce((sum, page) => sum + page.examined, 0);
+    return { ...mergePages(pages, limit, BY_KEY), examined };
+  };
+  const query = usePagedQuery<Matches<KeySummary>>(
+    JSON.stringify([filter, coverage.shards]),
+    (start, previous) => searchOn(previous, start, PAGE_SIZE, request),
+    { interval: ({ searching }) => (searching ? SEARCH_PAUSE_MS : null), trail: trailOf(place) },
   );
   return (
     <>
       <Loaded query={query}>
         {(matches) => (
           <>
-            <SearchProgress matches={matches} />
+            <SearchProgress matches={matches} coverage={coverage} />
             {matches.items.length === 0 && matches.next === null ? (
               <Empty
                 icon="search"
                 title={query.paging.previous ? "No further key matches" : "No key matches"}
               >
-                A pattern must match the whole key, as *part* does.
+                <SearchAnywhere place={place} />
               </Empty>
             ) : (
               <Items items={matches.items} place={place} />
@@ -172,12 +208,12 @@ function Search({ place }: { place: Place }) {
   );
 }
 
-export function KeyList({ place }: { place: Place }) {
+export function KeyList({ place, coverage }: Props) {
   const { prefix, delimiter, pattern, type, key } = place;
   return (
     <section class="card key-list" aria-label="Key list">
       <nav class="crumbs" aria-label="Prefix">
-        <a href={linkTo(place, { prefix: "", pattern: "", type: "" })}>All keys</a>
+        <a href={linkTo(place, { prefix: "", pattern: "", type: "", pages: [] })}>All keys</a>
         {crumbs(prefix, delimiter).map((crumb) => (
           <>
             <Icon name="right" />
@@ -192,7 +228,11 @@ export function KeyList({ place }: { place: Place }) {
           </a>
         )}
       </nav>
-      {pattern === "" && type === "" ? <Listing place={place} /> : <Search place={place} />}
+      {pattern === "" && type === "" ? (
+        <Listing place={place} coverage={coverage} />
+      ) : (
+        <Search place={place} coverage={coverage} />
+      )}
     </section>
   );
 }

@@ -7,10 +7,11 @@ import { amount } from "../../lib/format";
 import type { Route } from "../../lib/route";
 import { navigate } from "../../shell/browser";
 import { useSession } from "../../shell/session";
+import { Elsewhere, ReplicaScope, useCoverage, useKeyCoverage } from "../shards/shard-scope";
 import { KeyDetails } from "./key-details";
 import { KeyList } from "./key-list";
-import { DEFAULT_DELIMITER, linkTo, type Place } from "./place";
-import { patternOf } from "./search";
+import { DEFAULT_DELIMITER, linkTo, type Place, placeOf } from "./place";
+import { keyOf, parseSearch, textOf } from "./search";
 import { UsageView } from "./usage-view";
 import { TYPE_NAMES, valueType } from "./value-type";
 
@@ -18,43 +19,38 @@ const DELIMITERS = [DEFAULT_DELIMITER, "/", ".", "-", "_", "|", ""];
 
 function Toolbar({ place, reload: reloadPanes }: { place: Place; reload: () => void }) {
   const { databases } = useSession();
-  const counts = useKeyCounts();
-  const [text, setText] = useDraft(place.pattern || place.prefix);
-  const go = (change: Partial<Place>) => navigate(linkTo(place, change));
+  const counts = useKeyCounts(useCoverage().shards);
+  const coverageOf = useKeyCoverage();
+  const [text, setText] = useDraft(textOf(place));
+  // The list always follows the text in the field, even if the user has not submitted it.
+  const go = (change: Partial<Place>) =>
+    navigate(linkTo(place, { ...(text !== textOf(place) && parseSearch(text)), ...change }));
   const reload = () => {
     counts.refresh();
     reloadPanes();
   };
-  const show = (prefix: string, pattern: string) => {
-    go({ prefix, pattern, key: undefined });
+  const open = () => {
+    navigate(linkTo(place, { key: keyOf(text) }));
     reloadPanes();
   };
-  const browse = () => show(text, "");
-  const search = () => show("", patternOf(text));
-  // The highlighted button is the one that Enter presses.
-  const searches = text.includes("*") || (text !== "" && text === place.pattern);
   const titleOf = (db: string) => {
     const name = db === "raw" ? "Raw keys" : `Database ${db}`;
-    const found = counts.data?.databases.find((database) => database.db === db);
-    return found && found.keys > 0 ? `${name} (${amount(found.keys, found.exact)})` : name;
+    const found = counts.data?.find((database) => database.db === db);
+    const isKnown = found && found.keys > 0 && coverageOf(db).elsewhere.length === 0;
+    return isKnown ? `${name} (${amount(found.keys, found.exact)})` : name;
   };
   return (
     <form
       class="toolbar key-toolbar"
       onSubmit={(event) => {
         event.preventDefault();
-        if (searches) search();
-        else browse();
+        go({ pages: [], key: undefined });
+        reloadPanes();
       }}
     >
       <SearchField label="Prefix, key or *pattern*; \xNN is a byte" value={text} edit={setText} />
-      <button class={searches ? "button" : "button primary"} type="button" onClick={browse}>
-        Browse
-      </button>
-      <button class={searches ? "button primary" : "button"} type="button" onClick={search}>
-        Search
-      </button>
-      <button class="button" type="button" onClick={() => go({ key: text })}>
+      <button class="button primary">Search</button>
+      <button class="button" type="button" onClick={open}>
         Open as key
       </button>
       <div class="actions key-filters">
@@ -114,26 +110,36 @@ function Rights() {
   );
 }
 
+function Panes({ place, reload }: { place: Place; reload: () => void }) {
+  const { db, prefix, delimiter, pattern, type, key } = place;
+  const coverage = useKeyCoverage()(db);
+  const { shards } = coverage;
+  const selection = JSON.stringify([db, prefix, delimiter, pattern, type, shards]);
+  return (
+    <>
+      <Elsewhere coverage={coverage} subject="keys" />
+      <div class={key === undefined ? "key-panes" : "key-panes has-key"}>
+        <KeyList place={place} coverage={coverage} />
+        {key !== undefined && <KeyDetails place={place} name={key} reload={reload} />}
+        {key === undefined && shards.length > 0 && (
+          <UsageView key={selection} place={place} coverage={coverage} />
+        )}
+      </div>
+    </>
+  );
+}
+
 export function KeysView({ parameters }: Pick<Route, "parameters">) {
   const session = useSession();
   const [reloads, setReloads] = useState(0);
-  const { prefix = "", delimiter = DEFAULT_DELIMITER, pattern = "", type = "" } = parameters;
-  const { key, show, group } = parameters;
-  const db = parameters.db ?? session.databases[0] ?? "";
-  const reverse = parameters.reverse === "1";
-  const place = { db, prefix, delimiter, pattern, type, key, show, reverse, group };
+  const reload = () => setReloads(reloads + 1);
+  const place = placeOf(parameters, session.databases[0] ?? "");
+  const panes = <Panes key={reloads} place={place} reload={reload} />;
   return (
     <>
       <PageHeader title="Keys" subtitle={!session.reads_all && <Rights />} />
-      <Toolbar place={place} reload={() => setReloads(reloads + 1)} />
-      <div key={reloads} class={key === undefined ? "key-panes" : "key-panes has-key"}>
-        <KeyList place={place} />
-        {key === undefined ? (
-          <UsageView key={JSON.stringify([db, prefix, delimiter])} place={place} />
-        ) : (
-          <KeyDetails place={place} name={key} />
-        )}
-      </div>
+      <Toolbar place={place} reload={reload} />
+      {place.db === "raw" && session.sharded ? <ReplicaScope>{panes}</ReplicaScope> : panes}
     </>
   );
 }

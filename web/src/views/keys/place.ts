@@ -1,4 +1,4 @@
-import { href } from "../../lib/route";
+import { href, type Route } from "../../lib/route";
 
 /** Holds everything that the URL of the view Keys selects. */
 export interface Place {
@@ -7,6 +7,8 @@ export interface Place {
   delimiter: string;
   pattern: string;
   type: string;
+  /** The cursors of the list's pages, from the second to the current one. */
+  pages: string[];
   key: string | undefined;
   show: string | undefined;
   reverse: boolean;
@@ -16,18 +18,38 @@ export interface Place {
 
 export const DEFAULT_DELIMITER = ":";
 
+// A change of one of these fields selects another list.
+const LIST_FIELDS = ["db", "prefix", "delimiter", "pattern", "type"] as const;
+
+function parsePages(text = "[]"): string[] {
+  try {
+    const pages: unknown = JSON.parse(text);
+    return Array.isArray(pages) ? pages.map(String) : [];
+  } catch {
+    return [];
+  }
+}
+
+export function placeOf(parameters: Route["parameters"], defaultDb: string): Place {
+  const { prefix = "", delimiter = DEFAULT_DELIMITER, pattern = "", type = "" } = parameters;
+  const { db = defaultDb, key, show, group } = parameters;
+  const pages = parsePages(parameters.pages);
+  const reverse = parameters.reverse === "1";
+  return { db, prefix, delimiter, pattern, type, pages, key, show, reverse, group };
+}
+
 /** Returns the link to `place` with some changes. */
 export function linkTo(place: Place, change: Partial<Place>): string {
-  const { db, prefix, delimiter, pattern, type, key, show, reverse, group } = {
-    ...place,
-    ...change,
-  };
+  const target = { ...place, ...change };
+  const { db, prefix, delimiter, pattern, type, pages, key, show, reverse, group } = target;
+  const isSameList = LIST_FIELDS.every((field) => target[field] === place[field]);
   return href("keys", {
     db,
     prefix: prefix || undefined,
     delimiter: delimiter === DEFAULT_DELIMITER ? undefined : delimiter,
     pattern: pattern || undefined,
     type: type || undefined,
+    pages: isSameList && pages.length > 0 ? JSON.stringify(pages) : undefined,
     key,
     show,
     reverse: reverse ? 1 : undefined,

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { get } from "../../api/client";
+import { get, loadEach } from "../../api/client";
 import type { Tally } from "../../api/types";
 import { EscapedText } from "../../components/escaped-text";
 import { Card, DataTable, Facts, Meter } from "../../components/layout";
@@ -9,8 +9,11 @@ import { Loaded } from "../../components/states";
 import { useSlice } from "../../hooks/use-pages";
 import { useQuery } from "../../hooks/use-query";
 import { amount, bytes, integer } from "../../lib/format";
+import type { Coverage } from "../shards/shard-scope";
 import { linkTo, type Place } from "./place";
-import { addUsage, totalOf, type Usage } from "./usage";
+import { patternParameters } from "./search";
+import { addUsage, combineUsages, totalOf, type Usage } from "./usage";
+import { valueType } from "./value-type";
 
 // The pause leaves time for the server's other requests, which share one thread with the count.
 const COUNT_PAUSE_MS = 200;
@@ -19,6 +22,11 @@ const ACTIONS = {
   counting: "Stop counting",
   stopped: "Continue counting",
 };
+
+interface Props {
+  place: Place;
+  coverage: Coverage;
+}
 
 type Row = Tally & { title: ComponentChildren; continues?: boolean };
 
@@ -30,7 +38,7 @@ function rowsOf(usage: Usage, place: Place): Row[] {
   const rows: Row[] = usage.prefixes.map((item) => ({
     ...item,
     title: (
-      <a href={linkTo(place, { prefix: item.prefix, pattern: "" })}>
+      <a href={linkTo(place, { prefix: item.prefix })}>
         <EscapedText text={item.prefix} />
       </a>
     ),
@@ -84,24 +92,50 @@ function Breakdown({ usage, place }: { usage: Usage; place: Place }) {
         <p class="muted small">
           {total.keys_exact
             ? "The size of a large collection is estimated from its first elements."
-            : "The figures marked with “about” are estimated from the first keys and from the statistics of the tables."}
+            : "The figures marked with “about” are estimated from a sample of the keys and from the statistics of the tables."}
         </p>
       )}
     </>
   );
 }
 
-/** Shows the number and the size of the keys under the current prefix, and of each group in it. */
-export function UsageView({ place }: { place: Place }) {
-  const { db, prefix, delimiter } = place;
+function Subject({ place: { prefix, pattern, type }, coverage }: Props) {
+  const ofNode = coverage.elsewhere.length > 0;
+  if (prefix === "" && pattern === "" && type === "" && !ofNode)
+    return <>The whole database. Choose a key in the list to see its value.</>;
+  return (
+    <>
+      {ofNode ? "This node's" : "The"} {type !== "" && `${valueType(type).title} `}keys
+      {prefix !== "" && (
+        <>
+          {" "}
+          that begin with <EscapedText text={prefix} />
+        </>
+      )}
+      {pattern !== "" && (
+        <>
+          {prefix === "" ? " that" : " and"} match <EscapedText text={pattern} />
+        </>
+      )}
+    </>
+  );
+}
+
+/** Shows the number and the size of the keys of the current list, and of each group in it. */
+export function UsageView({ place, coverage }: Props) {
+  const { db, prefix, delimiter, pattern, type } = place;
   const [mode, setMode] = useState<keyof typeof ACTIONS>("estimate");
-  const query = useQuery<Usage>(
+  const sample = mode === "estimate" ? undefined : 0;
+  const filter = { db, prefix, delimiter, type, sample, ...patternParameters(pattern) };
+  const query = useQuery<Usage & { parts: Usage[] }>(
     mode === "estimate" ? "estimate" : "count",
     async (previous) => {
-      const cursor = previous?.next ?? undefined;
-      const sample = mode === "estimate" ? undefined : 0;
-      const page = await get("usage", { db, prefix, delimiter, sample, cursor });
-      return addUsage(cursor === undefined ? undefined : previous, page);
+      const parts = await loadEach(coverage.shards, async (shard, index) => {
+        const part = previous?.next === null ? undefined : previous?.parts[index];
+        if (part?.next === null) return part;
+        return addUsage(part, await get("usage", { ...filter, shard, cursor: part?.next }));
+      });
+      return { ...combineUsages(parts), parts };
     },
     mode === "counting" ? ({ next }) => (next === null ? null : COUNT_PAUSE_MS) : undefined,
   );
@@ -113,15 +147,7 @@ export function UsageView({ place }: { place: Place }) {
   return (
     <Card
       title="Sizes"
-      subtitle={
-        prefix === "" ? (
-          "The whole database. Choose a key in the list to see its value."
-        ) : (
-          <>
-            The keys that begin with <EscapedText text={prefix} />
-          </>
-        )
-      }
+      subtitle={<Subject place={place} coverage={coverage} />}
       actions={
         unfinished && (
           <button class="button" onClick={toggle}>

@@ -1,5 +1,6 @@
 // Adds up the pages of the route `usage`, in bounded memory.
 import type { PrefixTally, Replies, Tally } from "../../api/types";
+import { toBytes } from "../../lib/escaped";
 
 const PREFIXES_MAX = 1000;
 const NOTHING: Tally = { keys: 0, bytes: 0, keys_exact: true, bytes_exact: true };
@@ -51,5 +52,32 @@ export function addUsage(
     ungrouped: sum([usage?.ungrouped ?? NOTHING, page.ungrouped]),
     rest: page.rest,
     next: page.next,
+  };
+}
+
+/** Returns whether the part may have keys of the prefix that it does not list under that prefix. */
+function mayHaveMore({ next, smaller }: Usage, prefix: string): boolean {
+  return smaller.keys > 0 || (next !== null && toBytes(next) < `${toBytes(prefix)}\uffff`);
+}
+
+/** Adds up the usages of several shards. */
+export function combineUsages(parts: Usage[]): Usage {
+  const byPrefix = new Map<string, PrefixTally[]>();
+  for (const item of parts.flatMap(({ prefixes }) => prefixes))
+    byPrefix.set(item.prefix, [...(byPrefix.get(item.prefix) ?? []), item]);
+  const prefixes = [...byPrefix].map(([prefix, items]) => ({
+    ...sum(items),
+    prefix,
+    continues:
+      items.some((item) => item.continues) ||
+      (items.length < parts.length && parts.some((part) => mayHaveMore(part, prefix))),
+  }));
+  const rests = parts.flatMap(({ rest }) => rest ?? []);
+  return {
+    prefixes: prefixes.sort((a, b) => b.bytes - a.bytes),
+    smaller: sum(parts.map(({ smaller }) => smaller)),
+    ungrouped: sum(parts.map(({ ungrouped }) => ungrouped)),
+    rest: rests.length > 0 ? sum(rests) : null,
+    next: parts.find(({ next }) => next !== null)?.next ?? null,
   };
 }

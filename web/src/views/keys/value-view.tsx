@@ -8,7 +8,7 @@ import { Empty, Loaded } from "../../components/states";
 import { usePages } from "../../hooks/use-pages";
 import { useStore } from "../../hooks/use-store";
 import { hexDump, toBytes, toText } from "../../lib/escaped";
-import { bytes, moment, sentence } from "../../lib/format";
+import { bytes, expiry, sentence } from "../../lib/format";
 import { indentJson } from "../../lib/json";
 import { narrow, replaceRoute } from "../../shell/browser";
 import { BloomView } from "./bloom-view";
@@ -51,12 +51,15 @@ function StringValue({ escaped }: { escaped: string }) {
 
 function Collection({ value }: { value: Value }) {
   const { type, rows = [], cut = [] } = value;
+  const ttls = new Map(value.field_ttls);
   const cell = (row: number, column: number) => {
     const size = cut.find(([r, c]) => r === row && c === column)?.[2];
+    const expiresAt = column === 1 ? ttls.get(row) : undefined;
     return (
       <>
         <EscapedText text={rows[row]?.[column] ?? ""} />
         {size !== undefined && <span class="muted"> … ({bytes(size)} in total)</span>}
+        {expiresAt !== undefined && <div class="muted small">Expires at {expiry(expiresAt)}</div>}
       </>
     );
   };
@@ -105,7 +108,7 @@ function Summary({ value, place }: { value: Value; place: Place }) {
         <TypeBadge type={value.type} />
         <span>{valueSize(value.type, value.size)}</span>
         <span class="muted">
-          {value.expires_at_ms === null ? "No TTL" : `Expires at ${moment(value.expires_at_ms)}`}
+          {value.expires_at_ms === null ? "No TTL" : `Expires at ${expiry(value.expires_at_ms)}`}
         </span>
       </p>
       {value.description !== undefined && <p>{sentence(value.description)}</p>}

@@ -6,7 +6,7 @@ import { TableLink } from "../../components/table-link";
 import { WriteKind } from "../../components/write-kind";
 import { useSlice } from "../../hooks/use-pages";
 import { useReply } from "../../hooks/use-query";
-import { bytes, count, integer, levelName, moment } from "../../lib/format";
+import { bytes, count, integer, levelName, utc } from "../../lib/format";
 
 function VersionTable({ total, versions }: Replies["history"]) {
   const [page, paging] = useSlice(versions, 25);
@@ -45,7 +45,7 @@ function VersionTable({ total, versions }: Replies["history"]) {
                   </>
                 )}
               </td>
-              <td>{expires_at_ms === null ? "–" : moment(expires_at_ms)}</td>
+              <td>{expires_at_ms === null ? "–" : utc(expires_at_ms)}</td>
             </tr>
           ))}
         </tbody>

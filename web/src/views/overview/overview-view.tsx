@@ -16,7 +16,7 @@ import type { Timeline } from "./timeline";
 const KEY_COUNT_MS = 30_000;
 
 function KeyCount() {
-  const databases = useKeyCounts(KEY_COUNT_MS).data?.databases;
+  const databases = useKeyCounts([undefined], KEY_COUNT_MS).data;
   if (!databases) return <>–</>;
   const keys = databases.reduce((sum, database) => sum + database.keys, 0);
   const exact = databases.every((database) => database.exact);

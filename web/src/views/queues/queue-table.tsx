@@ -43,8 +43,6 @@ function QueueRow({ queue, reply }: { queue: Queue; reply: Queues }) {
           </>
         )}
       </td>
-      <td class="number">{db}</td>
-      <td class="tight">{type === null ? "–" : <TypeBadge type={type} />}</td>
       <td class="number">{integer(queue.length)}</td>
       <td class="number">
         <OldestJob queue={queue} />
@@ -64,6 +62,8 @@ function QueueRow({ queue, reply }: { queue: Queue; reply: Queues }) {
         <Tally value={queue.returns} complete={reply.returns_complete} />
         {returnAge !== null && <div class="muted small">latest {elapsed(returnAge)} ago</div>}
       </td>
+      <td class="number">{db}</td>
+      <td class="tight">{type === null ? "–" : <TypeBadge type={type} />}</td>
     </tr>
   );
 }
@@ -74,13 +74,13 @@ export function QueueTable({ reply }: { reply: Queues }) {
       <thead>
         <tr>
           <th>Queue</th>
-          <th class="number">Database</th>
-          <th>Type</th>
           <th class="number">Length</th>
           <th class="number">Oldest job</th>
           <th class="number">Waiting workers</th>
           <th class="number">Open receipts</th>
           <th class="number">Returned here</th>
+          <th class="number">Database</th>
+          <th>Type</th>
         </tr>
       </thead>
       <tbody>

@@ -1,19 +1,24 @@
 import { useRef } from "preact/hooks";
+import { getEach, type Sources } from "../../api/client";
 import type { Queues } from "../../api/types";
 import { EscapedText } from "../../components/escaped-text";
 import { Card, Facts, PageHeader } from "../../components/layout";
 import { Pager } from "../../components/pager";
 import { Empty, Loaded, Notice } from "../../components/states";
-import { usePages } from "../../hooks/use-pages";
+import { usePagedQuery } from "../../hooks/use-pages";
 import { count, elapsed, integer } from "../../lib/format";
 import { useSession } from "../../shell/session";
+import { Elsewhere, useCoverage } from "../shards/shard-scope";
+import { mergeQueues } from "./merge";
 import { QueueTable } from "./queue-table";
 
 const POLL_MS = 3000;
 const PAGE_SIZE = 50;
 
 function Notices({ reply }: { reply: Queues }) {
-  const group = useSession().sharded ? "this shard" : "the cluster";
+  const { sharded } = useSession();
+  const leader =
+    reply.leader === null ? "This node knows no leader." : `The leader is ${reply.leader}.`;
   return (
     <>
       {reply.state === "off" && (
@@ -23,10 +28,12 @@ function Notices({ reply }: { reply: Queues }) {
         </Notice>
       )}
       {!reply.leads && (
-        <Notice tone="info" title={`This node does not lead ${group}`}>
+        <Notice
+          tone="info"
+          title={`This node does not lead ${sharded ? "every shard" : "the cluster"}`}
+        >
           The lengths and the open receipts come from its own copy, which may lag. Only the leader
-          knows the waiting workers, and returns jobs.{" "}
-          {reply.leader === null ? "This node knows no leader." : `The leader is ${reply.leader}.`}
+          knows the waiting workers, and returns jobs. {!sharded && leader}
         </Notice>
       )}
       {reply.receipts_damaged > 0 && (
@@ -97,19 +104,24 @@ function Options({ job_queues, hold_ms, trust_close }: NonNullable<Queues["optio
   );
 }
 
-function LiveQueues() {
-  const { sharded, reads_all } = useSession();
-  const query = usePages("queues", { limit: PAGE_SIZE }, POLL_MS);
+function LiveQueues({ shards }: { shards: Sources }) {
+  const { reads_all } = useSession();
+  const query = usePagedQuery(
+    JSON.stringify(shards),
+    async (cursor) =>
+      mergeQueues(await getEach(shards, "queues", { cursor, limit: PAGE_SIZE }), PAGE_SIZE),
+    { interval: () => POLL_MS },
+  );
   // The other cards stay while another page loads.
   const latest = useRef<Queues>();
   if (query.data || query.error) latest.current = query.data;
-  const scope = `${sharded ? "this shard" : "all databases"}${reads_all ? "" : " that you may read"}`;
+  const scope = `all databases${reads_all ? "" : " that you may read"}`;
   return (
     <>
       {latest.current && <Notices reply={latest.current} />}
       <Card
         title="Queue list"
-        subtitle={`The queues of ${scope}. The last column counts the receipts that this node has returned since it started.`}
+        subtitle={`The queues of ${scope}. “Returned here” counts the receipts that this node has returned since it started.`}
       >
         <Loaded query={query}>{(reply) => <QueueList reply={reply} />}</Loaded>
         <Pager paging={query.paging} />
@@ -121,18 +133,20 @@ function LiveQueues() {
 }
 
 export function QueuesView() {
+  const coverage = useCoverage();
   return (
     <>
       <PageHeader
         title="Queues"
         subtitle="A receipt keeps a popped job until its worker has it. Otherwise the job returns to its queue."
       />
+      <Elsewhere coverage={coverage} subject="queues" />
       {useSession().mode === "directory" ? (
         <Empty icon="inbox" title="A directory has no workers">
           Open the inspector of a running beachd to see its job queues.
         </Empty>
       ) : (
-        <LiveQueues />
+        coverage.shards.length > 0 && <LiveQueues shards={coverage.shards} />
       )}
     </>
   );

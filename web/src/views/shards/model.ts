@@ -1,5 +1,6 @@
 // Derives the facts that the page shows from the state of the shards.
 import type { Shard, Sharding } from "../../api/types";
+import { toBytes } from "../../lib/escaped";
 import { bytes } from "../../lib/format";
 
 export const SLOTS = 16_384;
@@ -18,6 +19,26 @@ export function readableOn(sharding: Sharding, node: string): Shard[] {
   return leaves(sharding).filter((shard) =>
     shard.replicas.some((replica) => replica.node === node && replica.state === "live"),
   );
+}
+
+/** Returns the slot of a key in a hashed database, by the CRC-16 of its hash tag or of the key. */
+export function slotOf(key: string): number {
+  const name = toBytes(key);
+  let crc = 0;
+  for (const byte of /^[^{]*\{([^}]+)\}/.exec(name)?.[1] ?? name) {
+    crc ^= byte.charCodeAt(0) << 8;
+    for (let bit = 0; bit < 8; bit++) crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
+  }
+  return crc % SLOTS;
+}
+
+/** Returns the shards that may have keys of a database, or with `key` the shard of that key. */
+export function shardsOf(sharding: Sharding, db: number, key?: string): Shard[] {
+  if (!sharding.hashed_databases.includes(db))
+    return leaves(sharding).filter((shard) => shard.whole_databases.includes(db));
+  if (key === undefined) return leaves(sharding);
+  const slot = slotOf(key);
+  return leaves(sharding).filter((shard) => shard.first_slot <= slot && slot <= shard.last_slot);
 }
 
 export interface Change {

@@ -1,15 +1,121 @@
-import type { ComponentChildren } from "preact";
-import { useLayoutEffect } from "preact/hooks";
-import { shownShard } from "../../api/client";
-import type { Shard } from "../../api/types";
-import { Empty, Loaded } from "../../components/states";
+// Decides which shards a view reads. Keys, queues and indexes come from all replicas of the node,
+// and only the views of an engine's files let the user choose one.
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useLayoutEffect } from "preact/hooks";
+import { shownShard, type Sources } from "../../api/client";
+import type { Cluster, Shard, Sharding } from "../../api/types";
+import { Empty, Loaded, Notice, Spinner } from "../../components/states";
 import { useReply } from "../../hooks/use-query";
 import { useStore } from "../../hooks/use-store";
 import { href } from "../../lib/route";
+import { replaceRoute, route } from "../../shell/browser";
 import { useSession } from "../../shell/session";
-import { readableOn, slotsOf } from "./model";
+import { memberName } from "../cluster/member-card";
+import { leaves, readableOn, shardsOf, slotsOf } from "./model";
 
-const POLL_MS = 5000;
+const POLL_MS = 2000;
+
+const StatusContext = createContext<Cluster["status"] | null>(null);
+
+function LiveShards({ children }: { children: ComponentChildren }) {
+  return (
+    <Loaded query={useReply("cluster", {}, POLL_MS)}>
+      {({ status }) =>
+        status.sharding ? (
+          <StatusContext.Provider value={status}>{children}</StatusContext.Provider>
+        ) : (
+          <Spinner />
+        )
+      }
+    </Loaded>
+  );
+}
+
+/** Provides the current shards to the other components and hooks of this file. */
+export function WithShards({ children }: { children: ComponentChildren }) {
+  return useSession().sharded ? <LiveShards>{children}</LiveShards> : <>{children}</>;
+}
+
+/** Divides the shards that have some data into those that this node holds, and the others. */
+export interface Coverage {
+  shards: Sources;
+  /** Has one text for each other shard, which names the nodes that hold it. */
+  elsewhere: string[];
+}
+
+const UNSHARDED: Coverage = { shards: [undefined], elsewhere: [] };
+
+/** Returns a function that finds the coverage of the shards that `select` returns. */
+function useCoverageOf(): (select: (sharding: Sharding) => Shard[]) => Coverage {
+  const status = useContext(StatusContext);
+  return (select) => {
+    if (!status?.sharding) return UNSHARDED;
+    const local = readableOn(status.sharding, status.node);
+    const selected = select(status.sharding);
+    const describe = ({ number, replicas }: Shard) => {
+      const holders = status.members.filter(({ id }) =>
+        replicas.some(({ node, state }) => node === id && state === "live"),
+      );
+      return `Shard ${number} is on ${holders.map(memberName).join(", ") || "no live node"}.`;
+    };
+    return {
+      shards: selected.filter((shard) => local.includes(shard)).map(({ number }) => number),
+      elsewhere: selected.filter((shard) => !local.includes(shard)).map(describe),
+    };
+  };
+}
+
+/** Returns the coverage of all shards, or of those that `filter` accepts. */
+export function useCoverage(filter: (shard: Shard) => boolean = () => true): Coverage {
+  return useCoverageOf()((sharding) => leaves(sharding).filter(filter));
+}
+
+/**
+ * Returns a function that finds the coverage of a database, or of one of its keys. Each replica has
+ * its own raw keys, so their shard is that of the surrounding ReplicaScope.
+ */
+export function useKeyCoverage(): (db: string, key?: string) => Coverage {
+  const coverageOf = useCoverageOf();
+  return (db, key) =>
+    db === "raw" ? UNSHARDED : coverageOf((sharding) => shardsOf(sharding, Number(db), key));
+}
+
+/** Says that a view is incomplete, if it is. `subject` is a plural, such as "keys". */
+export function Elsewhere({ coverage, subject }: { coverage: Coverage; subject: string }) {
+  const { elsewhere } = coverage;
+  if (elsewhere.length === 0) return null;
+  return (
+    <Notice tone="info" title={`This node lacks the ${subject} of some shards`}>
+      Open the inspector of a node that holds them. {elsewhere.slice(0, 4).join(" ")}{" "}
+      <a href={href("shards")}>See all shards.</a>
+    </Notice>
+  );
+}
+
+/** A new key discards everything that the view has loaded from another shard. */
+function Scoped({ children }: { children: ComponentChildren }) {
+  return <>{children}</>;
+}
+
+/** Sends the requests of the children to `shard`, if there is one. */
+function InShard({ shard, children }: { shard: number | undefined; children: ComponentChildren }) {
+  const shown = useStore(shownShard);
+  useLayoutEffect(() => {
+    if (shard !== undefined) shownShard.set(shard);
+  }, [shard, shown]);
+  return shard === undefined || shard === shown ? <Scoped key={shard}>{children}</Scoped> : null;
+}
+
+/** Sends the requests of the children to the shard of a key. */
+export function KeyScope(props: { coverage: Coverage; children: ComponentChildren }) {
+  const { shards, elsewhere } = props.coverage;
+  if (shards.length > 0) return <InShard shard={shards[0]}>{props.children}</InShard>;
+  return (
+    <Empty icon="slots" title="This node has no replica of the key's shard">
+      {elsewhere.join(" ")} Open the inspector of a node that holds it.
+    </Empty>
+  );
+}
 
 function titleOf(shard: Shard): string {
   const whole = shard.whole_databases;
@@ -18,10 +124,14 @@ function titleOf(shard: Shard): string {
 }
 
 function Picker({ shards, children }: { shards: Shard[]; children: ComponentChildren }) {
-  const wanted = useStore(shownShard);
-  // The shard may have split or moved away.
+  const { view, parameters } = useStore(route);
+  const choose = (shard: number | string) => replaceRoute(href(view, { ...parameters, shard }));
+  // A link without a shard stays in the latest one. That shard may have split or moved away.
+  const wanted = Number(parameters.shard ?? shownShard.get());
   const shown = (shards.find(({ number }) => number === wanted) ?? shards[0])?.number;
-  useLayoutEffect(() => shownShard.set(shown), [shown, wanted]);
+  useLayoutEffect(() => {
+    if (shown !== undefined && parameters.shard !== String(shown)) choose(shown);
+  }, [shown, parameters]);
   if (shown === undefined) {
     return (
       <Empty icon="slots" title="This node has no replica of any shard">
@@ -35,7 +145,7 @@ function Picker({ shards, children }: { shards: Shard[]; children: ComponentChil
         <select
           aria-label="Shard"
           value={shown}
-          onChange={(event) => shownShard.set(Number(event.currentTarget.value))}
+          onChange={(event) => choose(event.currentTarget.value)}
         >
           {shards.map((shard) => (
             <option key={shard.number} value={shard.number}>
@@ -47,29 +157,14 @@ function Picker({ shards, children }: { shards: Shard[]; children: ComponentChil
           This view covers one of this node's replicas. <a href={href("shards")}>See all shards.</a>
         </span>
       </div>
-      {shown === wanted && <Scoped key={shown}>{children}</Scoped>}
+      <InShard shard={shown}>{children}</InShard>
     </>
   );
 }
 
-/** A new key discards everything that the view has loaded from another shard. */
-function Scoped({ children }: { children: ComponentChildren }) {
-  return <>{children}</>;
-}
-
-function LiveScope({ children }: { children: ComponentChildren }) {
-  return (
-    <Loaded query={useReply("cluster", {}, POLL_MS)}>
-      {({ status }) => (
-        <Picker shards={status.sharding ? readableOn(status.sharding, status.node) : []}>
-          {children}
-        </Picker>
-      )}
-    </Loaded>
-  );
-}
-
-/** On a sharded node, lets the user choose the replica whose data a view shows. */
-export function ShardScope({ children }: { children: ComponentChildren }) {
-  return useSession().sharded ? <LiveScope>{children}</LiveScope> : <>{children}</>;
+/** On a sharded node, lets the user choose a replica, and keeps the choice in the URL. */
+export function ReplicaScope({ children }: { children: ComponentChildren }) {
+  const status = useContext(StatusContext);
+  if (!status?.sharding) return <>{children}</>;
+  return <Picker shards={readableOn(status.sharding, status.node)}>{children}</Picker>;
 }

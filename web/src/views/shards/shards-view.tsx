@@ -1,4 +1,3 @@
-import { shownShard } from "../../api/client";
 import type { Cluster, Shard, ShardedNode, Sharding } from "../../api/types";
 import {
   Badge,
@@ -9,15 +8,15 @@ import {
   Meter,
   PageHeader,
 } from "../../components/layout";
-import { Message } from "../../components/message";
 import { Pager } from "../../components/pager";
 import { Empty, Loaded } from "../../components/states";
 import { useSlice } from "../../hooks/use-pages";
 import { useReply } from "../../hooks/use-query";
-import { bytes, compact, count, integer, label, sentence } from "../../lib/format";
+import { bytes, compact, count, integer, label } from "../../lib/format";
 import { href } from "../../lib/route";
 import { useSession } from "../../shell/session";
 import { memberName } from "../cluster/member-card";
+import { Problems } from "../cluster/problems";
 import { changesOf, leaves, readableOn, SLOTS, slotsOf } from "./model";
 
 const POLL_MS = 1000;
@@ -48,15 +47,7 @@ function Health({ status, sharding }: Props) {
         : ["warning", "All shards have a leader, but the cluster needs attention."];
   return (
     <Headline level={level} text={text}>
-      {status.problems.length > 0 && (
-        <ul>
-          {status.problems.map((problem) => (
-            <li>
-              <Message text={sentence(problem)} />
-            </li>
-          ))}
-        </ul>
-      )}
+      <Problems status={status} />
     </Headline>
   );
 }
@@ -160,7 +151,7 @@ function Shards({ status, sharding, nameOf }: Props) {
   const [page, paging] = useSlice(leaves(sharding), 32);
   const local = readableOn(sharding, status.node);
   return (
-    <Card title="Shards" subtitle="A link opens the keys of a shard that this node holds">
+    <Card title="Shards" subtitle="A link opens the LSM tree of a shard that this node holds">
       <DataTable label="Shards">
         <thead>
           <tr>
@@ -179,9 +170,7 @@ function Shards({ status, sharding, nameOf }: Props) {
             <tr key={shard.number}>
               <td>
                 {local.includes(shard) ? (
-                  <a href={href("keys")} onClick={() => shownShard.set(shard.number)}>
-                    {shard.number}
-                  </a>
+                  <a href={href("tree", { shard: shard.number })}>{shard.number}</a>
                 ) : (
                   shard.number
                 )}
