@@ -268,7 +268,7 @@ class Pipeline {
     // A postponed read runs again at this monotonic time, unless it is 0 (see Call::Postpone).
     std::uint64_t postponed_until = 0;
     bool awaits_time() const { return awaited_time_ms != 0 || postponed_until != 0; }
-    std::uint64_t awaited_save = 0;  // SAVE waits for this save, unless it is 0 (see saves.h).
+    std::uint64_t awaited_save = 0;   // SAVE waits for this save, unless it is 0 (see saves.h).
     std::uint64_t awaited_count = 0;  // DBSIZE waits for this scan or a later one, unless it is 0.
     std::shared_ptr<cluster::ClientRound> client_round;  // is set while CLIENT awaits other nodes
     std::shared_ptr<UserRequest> user_request;  // the change of users that the command waits for
