@@ -115,7 +115,7 @@ SIM_TEST(StoredUsersTest, ARemovedPasswordFlagNeverOpensTheServer) {
   access.users = {};
   CutPower();
   EXPECT_THAT(Ask("GET a"), StartsWith("-NOAUTH"));
-  EXPECT_THAT(logged, HasSubstr("create the file /db/RESET-USERS"));
+  EXPECT_THAT(logged, AllOf(HasSubstr("add the present password"), Not(HasSubstr("RESET-USERS"))));
   access.users = {{.name = "default", .admin = true, .accepts_any_password = true}, {.name = "u"}};
   access.is_default_implicit = true;
   CutPower();

@@ -297,7 +297,8 @@ Status CheckAccessChange(const service::Service& service, const Settings& next,
   if (NeedsNoPassword(access) && service.users.WithoutPassword("") == nullptr &&
       (defines_open_default || service.user_control->is_login_configured())) {
     return InvalidArgument(
-        R"(a reload cannot remove the login: run CONFIG SET requirepass "" first)");
+        "a reload cannot remove the login: keep a password in the configuration, or first run "
+        R"(CONFIG SET requirepass "" if every client may read and delete all data)");
   }
   const service::AccessSettings& now = service.settings.access;
   if (next.access.protected_mode != now.protected_mode ||

@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "commands/clients/acl_parser.h"
+#include "daemon/access/exposure.h"
 #include "daemon/access/load_access.h"
 #include "daemon/checked_file.h"
 #include "daemon/users/user_edits.h"
@@ -150,7 +151,8 @@ void NodeUsers::LookForReset() {
   if (!exists.ok() || !*exists || has_finished_reset_ || cause_ == UserPlanCause::kReset) return;
   cause_ = UserPlanCause::kReset;
   service_.logger.Warning(fmt::format(
-      "the file {} exists, so the configured users replace all stored ones", kUserResetFile));
+      "the file {} exists, so the configured users replace all stored ones{}", kUserResetFile,
+      NeedsNoPassword(*access_) ? ", and the server needs no login" : ""));
 }
 
 void NodeUsers::SetStored(service::StoredUsers stored) {
@@ -305,10 +307,15 @@ void NodeUsers::LogDifferences() {
       differing.push_back(name);
   }
   if (differing.empty() || !plan_.conflicts.empty()) return;
-  service_.logger.Warning(fmt::format(
-      "the stored users stay in force, although the configuration differs for {}; to use only the "
-      "configuration, create the file {} and send SIGHUP",
-      ListOfUserNames(differing), JoinPath(service_.shard().directory, kUserResetFile)));
+  // A reset to a configuration without a password would open the server.
+  const std::string remedy =
+      NeedsNoPassword(*access_)
+          ? "add the present password to the configuration, for example with password-file"
+          : fmt::format("to use only the configuration, create the file {} and send SIGHUP",
+                        JoinPath(service_.shard().directory, kUserResetFile));
+  service_.logger.Warning(
+      fmt::format("the stored users stay in force, although the configuration differs for {}; {}",
+                  ListOfUserNames(differing), remedy));
 }
 
 void NodeUsers::UpdateLease() {
