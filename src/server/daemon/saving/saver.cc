@@ -27,8 +27,9 @@ Status Saver::Start() {
     // A user who has put the latest snapshot back expects a load.
     if (service_.cluster == nullptr && files_.saved_at() != 0 && !files_.has_lost_snapshot())
       service_.logger.Info(fmt::format(
-          "the database is newer than {}; to go back to the last snapshot, run `{}` and restart",
-          files_.snapshot_path(), predecessor::LoadCommand(settings)));
+          "the database is newer than the last snapshot that this server has saved; to go back to "
+          "it, stop the server, run `{}`, and start it",
+          predecessor::LoadCommand(settings)));
   }
   lacks_file_ = files_.has_lost_snapshot();
   ASSIGN_OR_RETURN(timer_, network_.NewPoller());
