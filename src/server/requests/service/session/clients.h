@@ -32,8 +32,8 @@ struct ClientActivity {
   std::string LatestCommand(const CommandTable& table) const;
 
   // Records the number of queued commands, or nullopt outside a transaction.
-  void NoteTransaction(std::optional<std::size_t> commands) {
-    Update(queued, commands ? *commands : kNoTransaction);
+  void NoteTransaction(std::optional<std::size_t> count) {
+    Update(queued, count ? *count : kNoTransaction);
   }
   void NoteBuffers(std::size_t unparsed, std::size_t input_capacity, std::size_t unsent,
                    std::size_t total) {
