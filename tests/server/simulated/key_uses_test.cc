@@ -33,8 +33,8 @@ SIM_TEST(KeyUsesTest, HotKeysAreFoundInADatabaseThatIsNoCache) {
   ASSERT_EQ(Ask("CONFIG SET maxmemory-databases 1"), "OK");
   for (const std::string policy : {"noeviction", "allkeys-lru", "allkeys-lfu"}) {
     const std::string hot = "hot-" + policy;
-    ASSERT_EQ(Ask("CONFIG SET maxmemory-policy " + policy + "\nMSET cold 1 " + hot + " 1"),
-              "OK, OK");
+    ASSERT_EQ(Ask("CONFIG SET maxmemory-policy " + policy), "OK");
+    ASSERT_EQ(Ask("MSET cold 1 " + hot + " 1"), "OK");
     const int before = std::stoi(Ask("OBJECT FREQ " + hot));
     RespClient client = Connect();
     for (int i = 0; i < 500; ++i, Pass()) client.Ask("GET " + hot);
