@@ -19,6 +19,7 @@ for node in 1 2 3; do
 done
 await_voters 1 2 3
 beach_at 1 cluster shard --hash 0 --yes > /dev/null
+beach_at 1 cluster status --wait 90 --balanced > /dev/null
 check "a user is created" OK admin 2 ACL SETUSER temp on '>secret' '~*' +get +set
 check "on every node" OK as 3 temp secret SET card 4111
 check "a password is rotated" OK admin 3 ACL SETUSER shop '>new' '<old'
