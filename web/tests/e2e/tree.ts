@@ -113,7 +113,7 @@ export async function treeTests(scenario: Scenario): Promise<void> {
     await tab.page.emulateMedia({ reducedMotion: "reduce" });
   });
 
-  await scenario("every view fits a phone, and the theme follows the user", async (tab) => {
+  await scenario("every view fits a phone", async (tab) => {
     const desktop = tab.page.viewportSize();
     assert(desktop);
     await tab.page.setViewportSize({ width: 360, height: 740 });
@@ -137,11 +137,22 @@ export async function treeTests(scenario: Scenario): Promise<void> {
     await tab.region("Tables").getByRole("link").click();
     await fits("table", "value-of-1");
     await tab.page.setViewportSize(desktop);
+  });
 
+  await scenario("the theme follows the system, and keeps the user's choice", async (tab) => {
+    const isDark = () => tab.button("Switch to the light theme").waitFor();
+    const isLight = () => tab.button("Switch to the dark theme").waitFor();
     await tab.page.emulateMedia({ colorScheme: "dark" });
-    await tab.button("Switch to the light theme").click();
     await tab.page.reload();
-    await tab.button("Switch to the dark theme").waitFor();
+    await isDark();
+    await tab.button("Switch to the light theme").press("Enter");
+    await isLight();
+    await tab.sees("value-of-1");
+    assert.equal(await tab.page.evaluate(() => localStorage.length), 1);
+    await tab.page.reload();
+    await isLight();
+    await tab.button("Switch to the dark theme").press("Enter");
+    await isDark();
     await tab.page.emulateMedia({ colorScheme: null });
   });
 }

@@ -94,7 +94,9 @@ export class Tab {
       await test();
       assert.deepEqual(this.problems, []);
     } catch (error) {
-      console.log(this.problems, await this.page.locator("body").innerText());
+      // The cause comes first, and the page is one line, so that a shortened log still has both.
+      const page = await this.page.locator("body").innerText();
+      console.log(String(error), this.problems, page.replace(/\s+/g, " "));
       throw error;
     } finally {
       await this.page.unrouteAll();
