@@ -88,20 +88,25 @@ std::string CompleteRemedies(std::string text, const std::string& options) {
 }
 
 struct ClusterHealth {
-  std::string json;  // the node's complete report
+  std::string report;  // the node's complete report, in the format that will be printed
   bool healthy = false;
   std::uint64_t voters = 0;
   bool balanced = true;  // A cluster that is not sharded has nothing to balance.
 };
 
-Result<ClusterHealth> AskHealth(NodeConnection& node) {
+Result<ClusterHealth> AskHealth(const Common& common, NodeConnection& node) {
   ClusterHealth health;
-  ASSIGN_OR_RETURN(health.json, node.Ask({"BEACH.CLUSTER", "STATUS", "JSON"}));
-  ASSIGN_OR_RETURN(nlohmann::json report, ParseReport(health.json));
+  ASSIGN_OR_RETURN(health.report, node.Ask({"BEACH.CLUSTER", "STATUS", "JSON"}));
+  ASSIGN_OR_RETURN(nlohmann::json report, ParseReport(health.report));
   health.healthy = report["healthy"] == true;
   if (report["sharding"].is_object()) health.balanced = report["sharding"]["balanced"] == true;
   for (nlohmann::json& member : report["members"]) {
     if (member.is_object() && member["voter"] == true) ++health.voters;
+  }
+  if (!common.json) {
+    // The text describes a later moment, and the exit code must not contradict it.
+    ASSIGN_OR_RETURN(health.report, node.Ask({"BEACH.CLUSTER", "STATUS"}));
+    health.healthy = health.healthy && health.report.starts_with("Healthy");
   }
   return health;
 }
@@ -151,21 +156,19 @@ Outcome PrintClusterStatus(const Common& common, const ClusterArguments& argumen
       unhealthy_at = now;
     return now - unhealthy_at >= kStableHealthNanos;
   };
-  Result<ClusterHealth> health = AskHealth(node);
+  Result<ClusterHealth> health = AskHealth(common, node);
   while (!is_final(health)) {
     clock.SleepNanos(kClusterPollNanos);
-    health = AskHealth(node);
+    health = AskHealth(common, node);
   }
   if (!health.ok()) return health.error();
 
   if (common.json) {
     const std::string options = ConnectionOptions(common);
     const std::string quoted = IsUtf8(options) ? JsonQuote(options) : JsonText(options);
-    console.WriteLine(CompleteRemedies(health->json, quoted.substr(1, quoted.size() - 2)));
+    console.WriteLine(CompleteRemedies(health->report, quoted.substr(1, quoted.size() - 2)));
   } else {
-    ASSIGN_OR_RETURN(const std::string text, node.Ask({"BEACH.CLUSTER", "STATUS"}));
-    console.WriteLine(CompleteRemedies(text, ConnectionOptions(common)));
-    health->healthy = health->healthy && text.starts_with("Healthy");
+    console.WriteLine(CompleteRemedies(health->report, ConnectionOptions(common)));
   }
   if (health->voters < arguments.voters) {
     RETURN_IF_ERROR(console.Flush());
