@@ -294,10 +294,12 @@ Result<std::unique_ptr<Manifest>> CreateDatabase(EngineContext& context) {
 Status CheckCurrentNotLost(FileSystem& fs, const std::string& directory) {
   ASSIGN_OR_RETURN(const bool restoring, IsHalfMade(fs, directory, kRestoringName));
   if (restoring) {
-    return Error(Code::kCorruption, directory + ": a restore of a backup was begun here (" +
-                                        std::string(kRestoringName) +
-                                        ") and did not end, so the database is incomplete: remove "
-                                        "the directory, then restore again");
+    // The marker does not say which kind of restore has made it.
+    return Error(Code::kCorruption,
+                 fmt::format("{}: a restore of a backup was begun here ({}) and did not end, so "
+                             "the database is incomplete: restore again. The restore of an archive "
+                             "continues in this directory; for any other backup, empty it first",
+                             directory, kRestoringName));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
   for (const std::string& name : names) {

@@ -33,7 +33,7 @@ for mode in off auto init join; do
   mkdir -p "$cluster_dir/node1"
   : > "$cluster_dir/node1/RESTORING.tmp"
   start_node 1 "$mode"
-  await_text "restore again" cat "$cluster_dir/node1.log"
+  await_text "restore again. The restore of an archive continues" cat "$cluster_dir/node1.log"
   stop_node 1 || true
   ! grep -E 'cluster rejoin|beach salvage' "$cluster_dir/node1.log" || fail "a wrong remedy with --cluster $mode"
   rm -r "$cluster_dir/node1" "$cluster_dir/node1.log"
