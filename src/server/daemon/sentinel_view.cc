@@ -17,7 +17,7 @@ namespace {
 
 using service::TopologyNode;
 
-// Writes the description of a master or a Sentinel. As in Redis, all values are strings.
+// Writes the description of a master, a replica or a Sentinel. As in Redis, all values are strings.
 void WriteInstance(const std::string& name, const TopologyNode& node, const service::Endpoint& at,
                    std::initializer_list<std::pair<const char*, std::string>> fields,
                    protocol::Reply& reply) {
@@ -33,12 +33,17 @@ void WriteInstance(const std::string& name, const TopologyNode& node, const serv
   for (const auto& [field, value] : kLinkFields) reply.Bytes(field).Bytes(value);
 }
 
+bool HasClientAddress(std::span<const TopologyNode> nodes, const service::Endpoint& address) {
+  return std::any_of(nodes.begin(), nodes.end(),
+                     [&](const TopologyNode& node) { return node.client == address; });
+}
+
 }  // namespace
 
 std::vector<SentinelEvent> SentinelView::Refresh() {
   const auto previous_status = std::exchange(status_, service_.cluster->status());
   if (status_ == previous_status) return {};
-  nodes_ = service::TopologyOf(*status_);
+  const std::vector<TopologyNode> old_nodes = std::exchange(nodes_, service::TopologyOf(*status_));
   if (nodes_.empty()) return {};
   // During an election, keep the master for as long as it is live. Clients then reconnect only once
   // for each failover.
@@ -49,15 +54,38 @@ std::vector<SentinelEvent> SentinelView::Refresh() {
     if (kept != nodes_.end()) std::rotate(nodes_.begin(), kept, kept + 1);
   }
   const std::optional<TopologyNode> old = std::exchange(latest_, nodes_.front());
-  if (!old || old->client == latest_->client) return {};
+  if (!old) return {};
+  std::vector<SentinelEvent> events;
   const service::Endpoint& from = old->client;
   const service::Endpoint& to = latest_->client;
-  // Redis announces the old master as a replica after a switch. node-redis depends on that event,
-  // because it does not subscribe to +switch-master.
-  return {{"+switch-master",
-           fmt::format("{} {} {} {} {}", name(), from.host, from.port, to.host, to.port)},
-          {"+slave", fmt::format("slave {0}:{1} {0} {1} @ {2} {3} {4}", from.host, from.port,
-                                 name(), to.host, to.port)}};
+  if (from != to) {
+    events.push_back({"+switch-master", fmt::format("{} {} {} {} {}", name(), from.host, from.port,
+                                                    to.host, to.port)});
+    // Redis announces the old master as a replica after a switch, even if it is down. node-redis
+    // depends on that event, because it does not subscribe to +switch-master.
+    events.push_back(ReplicaEvent("+slave", from));
+  }
+  // node-redis updates its pool of replicas only after an event.
+  for (const TopologyNode& node : replicas()) {
+    if (node.client != from && !HasClientAddress(old_nodes, node.client))
+      events.push_back(ReplicaEvent("+slave", node.client));
+  }
+  for (const TopologyNode& node : old_nodes) {
+    if (!HasClientAddress(nodes_, node.client))
+      events.push_back(ReplicaEvent("+sdown", node.client));
+  }
+  return events;
+}
+
+std::span<const TopologyNode> SentinelView::replicas() const {
+  return std::span(nodes_).subspan(nodes_.empty() ? 0 : 1);
+}
+
+SentinelEvent SentinelView::ReplicaEvent(const char* channel,
+                                         const service::Endpoint& replica) const {
+  const service::Endpoint& master = nodes_.front().client;
+  return {channel, fmt::format("slave {0}:{1} {0} {1} @ {2} {3} {4}", replica.host, replica.port,
+                               name(), master.host, master.port)};
 }
 
 bool SentinelView::IsOtherSentinel(const TopologyNode& node) const {
@@ -76,13 +104,33 @@ void SentinelView::WriteMaster(protocol::Reply& reply) const {
                  {"role-reported", "master"},
                  {"role-reported-time", "0"},
                  {"config-epoch", std::to_string(status_->term)},
-                 {"num-slaves", "0"},
+                 {"num-slaves", std::to_string(replicas().size())},
                  {"num-other-sentinels", std::to_string(OtherSentinels())},
                  {"quorum", std::to_string(status_->majority())},
                  {"failover-timeout",
                   std::to_string(service_.settings.election_timeout / service::kMillisecond)},
                  {"parallel-syncs", "1"}},
                 reply);
+}
+
+void SentinelView::WriteReplicas(protocol::Reply& reply) const {
+  const service::Endpoint& master = nodes_.front().client;
+  reply.Array(replicas().size());
+  for (const TopologyNode& node : replicas()) {
+    WriteInstance(fmt::format("{}:{}", node.client.host, node.client.port), node, node.client,
+                  {{"flags", "slave"},
+                   {"info-refresh", "0"},
+                   {"role-reported", "slave"},
+                   {"role-reported-time", "0"},
+                   {"master-link-down-time", "0"},
+                   {"master-link-status", "ok"},
+                   {"master-host", master.host},
+                   {"master-port", std::to_string(master.port)},
+                   {"slave-priority", "100"},
+                   {"slave-repl-offset", std::to_string(node.applied_index)},
+                   {"replica-announced", "1"}},
+                  reply);
+  }
 }
 
 void SentinelView::WriteSentinels(protocol::Reply& reply) const {
@@ -132,8 +180,10 @@ Status SentinelView::AnswerSentinel(protocol::Arguments args, protocol::Reply& r
     reply.Array(2).Bytes(master.host).Bytes(std::to_string(master.port));
   } else if (subcommand == "myid") {
     reply.Bytes(service::RedisNodeId(status_->self));
-  } else if (lists_replicas || nodes_.empty()) {
+  } else if (nodes_.empty()) {
     reply.Array(0);
+  } else if (lists_replicas) {
+    WriteReplicas(reply);
   } else if (subcommand == "sentinels") {
     WriteSentinels(reply);
   } else if (subcommand == "ckquorum") {
@@ -158,10 +208,10 @@ std::string SentinelView::InfoText(protocol::Arguments args) const {
   text += fmt::format("{}# Sentinel\r\nsentinel_masters:{:d}\r\nsentinel_tilt:0\r\n",
                       text.empty() ? "" : "\r\n", !nodes_.empty());
   if (nodes_.empty()) return text;
-  return text + fmt::format("master0:name={},status={},address={}:{},slaves=0,sentinels={}\r\n",
+  return text + fmt::format("master0:name={},status={},address={}:{},slaves={},sentinels={}\r\n",
                             name(), status_->leader != 0 ? "ok" : "sdown",
                             nodes_.front().client.host, nodes_.front().client.port,
-                            OtherSentinels() + 1);
+                            replicas().size(), OtherSentinels() + 1);
 }
 
 }  // namespace beachdb::server

@@ -1,10 +1,11 @@
-// Presents the cluster as one master that Redis Sentinel monitors, and answers the commands that
-// ask about it. The class is not thread-safe.
+// Presents the cluster as one master with replicas that Redis Sentinel monitors, and answers the
+// commands that ask about it. The class is not thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -27,7 +28,7 @@ class SentinelView {
   explicit SentinelView(service::Service& service) : service_(service) {}
 
   // Reads the cluster's current status. Returns the events to publish, which are none unless the
-  // master's address has changed.
+  // master's address or the list of replicas has changed.
   std::vector<SentinelEvent> Refresh();
 
   // Answers the command SENTINEL. `args` has at least two elements. Writes nothing on an error.
@@ -36,9 +37,12 @@ class SentinelView {
 
  private:
   const std::string& name() const { return service_.settings.sentinel_master_name; }
+  std::span<const service::TopologyNode> replicas() const;
+  SentinelEvent ReplicaEvent(const char* channel, const service::Endpoint& replica) const;
   bool IsOtherSentinel(const service::TopologyNode& node) const;
   std::size_t OtherSentinels() const;
   void WriteMaster(protocol::Reply& reply) const;
+  void WriteReplicas(protocol::Reply& reply) const;
   void WriteSentinels(protocol::Reply& reply) const;
   void WriteQuorumCheck(protocol::Reply& reply) const;
 

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Checks that unmodified client libraries survive the loss of the leader, in Sentinel mode and in
-# cluster mode. They must also follow a split, a move and a failover of a sharded cluster (see README.md).
+# cluster mode, and the loss of a replica that a Sentinel has named. They must also follow a split, a
+# move and a failover of a sharded cluster (see README.md).
 #
 #   cluster_clients_test.sh             tests redis-py and ioredis, if they are installed
 #   cluster_clients_test.sh --all       tests all five libraries; `make drill WHAT=clients` installs them
@@ -39,6 +40,13 @@ is_writing_or_has_exited() { grep -qx writing "$1.log" || has_exited "${clients[
 
 kill_leader() {
   find_leader
+  kill_node "$leader"
+}
+
+# The old leader becomes a replica, and is then lost.
+transfer_and_kill_replica() {
+  find_leader
+  operate transfer > /dev/null
   kill_node "$leader"
 }
 
@@ -103,8 +111,13 @@ test_mode() {  # NAME MODE EVENTS PORT...
 
 start_cluster
 test_mode sentinel sentinel kill_leader "${sentinel_ports[@]}"
+all_libraries=("${libraries[@]}")
+read -r -a libraries <<< "${libraries[*]/jedis/}"  # Jedis cannot read from replicas.
+start_cluster
+test_mode replicas replicas transfer_and_kill_replica "${sentinel_ports[@]}"
+combinations=$((${#all_libraries[@]} + ${#libraries[@]}))
+libraries=("${all_libraries[@]}")
 start_cluster --redis-cluster-mode
-combinations=${#libraries[@]}
 if [ "$python" = /usr/bin/python3 ] && [[ " ${libraries[*]} " == *" redis-py "* ]]; then
   echo "left out: redis-py in cluster mode: Debian's version 4.3 does not resume; install micromamba"
   read -r -a libraries <<< "${libraries[*]/redis-py/}"

@@ -1,4 +1,4 @@
-// The Node clients of cluster_clients_test.sh: node.cjs ioredis|node-redis sentinel|cluster ADDRESSES.
+// The Node clients of cluster_clients_test.sh: node.cjs ioredis|node-redis sentinel|replicas|cluster ADDRESSES.
 const assert = require('node:assert');
 const {existsSync} = require('node:fs');
 const {setTimeout: sleep} = require('node:timers/promises');
@@ -8,12 +8,16 @@ const logError = (error) => console.log(String(error));
 async function connect(library, mode, nodes) {
   if (library === 'ioredis') {
     const Redis = require('ioredis');
-    const client = mode === 'sentinel' ? new Redis({sentinels: nodes, name: 'mymaster'}) : new Redis.Cluster(nodes);
+    // The ready check would refuse a replica, because every node reports the role master.
+    const routing = mode === 'replicas' ? {role: 'slave', enableReadyCheck: false} : {};
+    const client = mode === 'cluster' ? new Redis.Cluster(nodes)
+                                      : new Redis({sentinels: nodes, name: 'mymaster', ...routing});
     return client.on('error', logError);
   }
   const {createCluster, createSentinel} = require('redis');
-  const client = mode === 'sentinel' ? createSentinel({sentinelRootNodes: nodes, name: 'mymaster'})
-                                     : createCluster({rootNodes: nodes.map((socket) => ({socket}))});
+  const replicaPoolSize = mode === 'replicas' ? 1 : 0;
+  const client = mode === 'cluster' ? createCluster({rootNodes: nodes.map((socket) => ({socket}))})
+                                    : createSentinel({sentinelRootNodes: nodes, name: 'mymaster', replicaPoolSize});
   await client.on('error', logError).connect();
   return client;
 }
@@ -21,6 +25,7 @@ async function connect(library, mode, nodes) {
 async function main(library, mode, addresses) {
   const nodes = addresses.split(',').map((address) => address.split(':'));
   const client = await connect(library, mode, nodes.map(([host, port]) => ({host, port: Number(port)})));
+  if (mode === 'replicas') assert.match(await client.info(), /raft_role:follower/);
   const keys = [];
   let errors = 0, afterKill = 0, longestGap = 0, last = Date.now();
   while (afterKill < 200) {
@@ -28,12 +33,14 @@ async function main(library, mode, addresses) {
     const key = `${library}:${keys.length + errors}`;
     try {
       await client.set(key, key);
+      if (mode === 'replicas') assert.strictEqual(await client.get(key), key);
       keys.push(key);
       if (killed) afterKill++;
       if (keys.length > 1) longestGap = Math.max(longestGap, Date.now() - last);
       last = Date.now();
       if (keys.length === 20) console.log('writing');
     } catch (error) {
+      if (error instanceof assert.AssertionError) throw error;
       errors++;
       afterKill = 0;
       logError(error);

@@ -1,4 +1,4 @@
-"""The redis-py client of cluster_clients_test.sh: redis_py.py sentinel|cluster ADDRESSES."""
+"""The redis-py client of cluster_clients_test.sh: redis_py.py sentinel|replicas|cluster ADDRESSES."""
 
 import os
 import sys
@@ -10,11 +10,14 @@ from redis.retry import Retry
 
 mode = sys.argv[1]
 addresses = [(host, int(port)) for host, port in (address.split(":") for address in sys.argv[2].split(","))]
-if mode == "sentinel":
+if mode != "cluster":
     # By default, redis-py retries a dead Sentinel for about ten seconds before it asks the next one.
-    client = redis.Sentinel(addresses, sentinel_kwargs={"retry": Retry(NoBackoff(), 0)}).master_for("mymaster")
+    sentinel = redis.Sentinel(addresses, sentinel_kwargs={"retry": Retry(NoBackoff(), 0)})
+    client = sentinel.slave_for("mymaster") if mode == "replicas" else sentinel.master_for("mymaster")
 else:
     client = redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(*address) for address in addresses])
+if mode == "replicas" and client.info()["raft_role"] != "follower":
+    sys.exit("the client does not use a follower")
 
 keys, errors, after_kill, longest_gap, last = [], 0, 0, 0, time.monotonic()
 while after_kill < 200:

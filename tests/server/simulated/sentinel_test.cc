@@ -30,18 +30,21 @@ FAKE_CLUSTER_TEST(SentinelTest, ItDescribesTheLeaderAsTheMaster) {
       {kAskMaster, R"(["node2" "6379"])"},
       {"SENTINEL GET-MASTER-ADDR-BY-NAME other", "nil"},
       {"SENTINEL MASTERS", R"([["name" "mymaster" "ip" "node2" "port" "6379" "runid")"},
-      {"SENTINEL MASTER mymaster", R"("num-slaves" "0" "num-other-sentinels" "1" "quorum" "2")"},
+      {"SENTINEL MASTER mymaster", R"("num-slaves" "1" "num-other-sentinels" "1" "quorum" "2")"},
       {"HELLO 3\nSENTINEL MASTER mymaster", R"("mode" "sentinel" "modules" []}, {"name")"},
       {"SENTINEL MASTER other", "-ERR No such master with that name"},
       {"SENTINEL SENTINELS mymaster", R"("ip" "node2" "port" "26379")"},
-      {"SENTINEL REPLICAS mymaster\nSENTINEL SLAVES mymaster", "[], []"},
+      {"SENTINEL REPLICAS mymaster", R"([["name" "node1:6379" "ip" "node1" "port" "6379" "runid")"},
+      {"SENTINEL SLAVES mymaster", R"("flags" "slave")"},
+      {"SENTINEL SLAVES mymaster", R"("ok" "master-host" "node2" "master-port" "6379")"},
+      {"SENTINEL REPLICAS other", "-ERR No such master with that name"},
       {"SENTINEL MYID", "0000000000000001000000000000000000000000"},
       {"SENTINEL CKQUORUM mymaster", "OK 2 usable Sentinels"},
       {"SENTINEL MASTER", "-ERR wrong number of arguments"},
       {"SENTINEL", "-ERR wrong number of arguments"},
       {"SENTINEL FAILOVER mymaster", "-ERR unknown subcommand"},
       {"ROLE\nPING\nPING a", R"(["sentinel" ["mymaster"]], PONG, "a")"},
-      {"INFO", "master0:name=mymaster,status=ok,address=node2:6379,slaves=0,sentinels=2"},
+      {"INFO", "master0:name=mymaster,status=ok,address=node2:6379,slaves=1,sentinels=2"},
       {"CLIENT SETNAME a\nCLIENT SETINFO LIB-NAME b\nCLIENT GETNAME", R"(OK, OK, "a")"},
       {"AUTH x\nAUTH default x", "default user., OK"},
       {"HELLO 3", R"({"server" "beachdb")"},
@@ -84,6 +87,34 @@ FAKE_CLUSTER_TEST(SentinelTest, SubscribersLearnOfEachNewMasterWithin20Ms) {
   fake.view.members[2].live = false;
   EXPECT_THAT(channel.Read(), HasSubstr("mymaster node3 6379 node1 6379"));
   EXPECT_EQ(pattern.Ask(kAskMaster), R"(["node1" "6379"])");
+}
+
+FAKE_CLUSTER_TEST(SentinelTest, TheOtherLiveMembersAreReplicasAndEachChangeIsPublished) {
+  constexpr const char* kAskReplicas = "SENTINEL REPLICAS mymaster";
+  Sentinel sentinel(*this);
+  RespClient events = sentinel.Connect();
+  events.Ask("PSUBSCRIBE *");
+  EXPECT_THAT(sentinel.Ask(kAskReplicas),
+              testing::AllOf(HasSubstr("node1:6379"), HasSubstr("node3:6379"),
+                             testing::Not(HasSubstr("node2:6379"))));
+
+  fake.view.members[2].live = false;
+  EXPECT_THAT(events.Read(),
+              HasSubstr(R"("+sdown" "slave node3:6379 node3 6379 @ mymaster node2 6379")"));
+  EXPECT_THAT(sentinel.Ask(kAskReplicas), testing::Not(HasSubstr("node3")));
+  fake.view.members[2].live = true;
+  EXPECT_THAT(events.Read(), HasSubstr(R"("+slave" "slave node3:6379)"));
+
+  fake.view.leader = 3;
+  EXPECT_THAT(events.Read(), HasSubstr("+switch-master"));
+  EXPECT_THAT(events.Read(), HasSubstr(R"("+slave" "slave node2:6379)"));
+  EXPECT_THAT(sentinel.Ask(kAskReplicas),
+              testing::AllOf(HasSubstr("node2:6379"), testing::Not(HasSubstr("node3:6379"))));
+  EXPECT_FALSE(events.HasReply()) << "the new master is not down";
+
+  fake.view.members[0].live = fake.view.members[1].live = false;
+  EXPECT_THAT(events.Read(2), HasSubstr("+sdown"));
+  EXPECT_EQ(sentinel.Ask(kAskReplicas), "[]");
 }
 
 FAKE_CLUSTER_TEST(SentinelTest, APasswordGuardsThePortAndCanBeReplaced) {

@@ -1,4 +1,4 @@
-// This is the go-redis client of cluster_clients_test.sh: go_redis sentinel|cluster ADDRESSES.
+// This is the go-redis client of cluster_clients_test.sh: go_redis sentinel|replicas|cluster ADDRESSES.
 package main
 
 import (
@@ -13,8 +13,9 @@ import (
 )
 
 func connect(mode string, addresses []string) redis.Cmdable {
-	if mode == "sentinel" {
-		return redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: addresses})
+	if mode != "cluster" {
+		return redis.NewFailoverClient(&redis.FailoverOptions{
+			MasterName: "mymaster", SentinelAddrs: addresses, ReplicaOnly: mode == "replicas"})
 	}
 	return redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses})
 }
@@ -22,6 +23,11 @@ func connect(mode string, addresses []string) redis.Cmdable {
 func main() {
 	ctx := context.Background()
 	client := connect(os.Args[1], strings.Split(os.Args[2], ","))
+	if os.Args[1] == "replicas" {
+		if info, err := client.Info(ctx).Result(); !strings.Contains(info, "raft_role:follower") {
+			log.Fatalf("the client does not use a follower: %v", err)
+		}
+	}
 	var keys []string
 	var longestGap time.Duration
 	errors, last := 0, time.Now()
