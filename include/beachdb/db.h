@@ -141,6 +141,10 @@ struct WriteRequest {
   std::int64_t number = 0;  // the new number after kAdd, or the new length after kAppend
 };
 
+// Returns the kInvalidArgument error with which a read refuses the marked value of `key` (see
+// Db::RefuseMarkedValues).
+Error MarkedValueError(std::string_view key);
+
 // The input and the result of one key in a call to Db::LookupMany. The caller sets `key`, and the
 // call sets the other fields.
 struct KeyLookup {
@@ -388,6 +392,12 @@ class Db {
       std::initializer_list<std::string_view> keys, const ReadOptions& options = {}) const {
     return MultiGet(std::span(keys.begin(), keys.size()), options);
   }
+
+  // Makes Get, GetPinned and MultiGet, also of keyspaces and transactions, fail with
+  // MarkedValueError for a value that WriteBatch::PutMarked wrote, until the database is closed.
+  // These reads cannot report the mark, and in a server's directory such a value is only the
+  // metadata of a collection or a large string. The C API and the packages always call this method.
+  void RefuseMarkedValues();
 
   // Reads many keys from one consistent state, like MultiGet, but is designed for servers. It pins
   // the values instead of copying them, and reports an expiry time and a separate status for each

@@ -70,9 +70,9 @@ class WriteBatch {
   Status PutExpiringMs(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
 
   // Adds a marked put, which is a put with one more attribute. KeyLookup::marked and
-  // Iterator::marked report the mark, and all other reads return the value as usual. The next write
-  // to the key replaces both the value and the mark. beachd uses the mark to tell collections from
-  // strings.
+  // Iterator::marked report the mark. All other reads return the value as usual, unless you call
+  // Db::RefuseMarkedValues. The next write to the key replaces both the value and the mark. beachd
+  // uses the mark to tell collections from strings.
   //
   // `expires_at_ms` and the size limit are the same as for PutExpiringMs. Once a marked put has
   // been written, releases that do not know marked puts refuse to open the database. beachd begins

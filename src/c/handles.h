@@ -14,6 +14,8 @@
 #include "beachdb/db.h"
 
 struct beachdb_t {
+  explicit beachdb_t(beachdb::Db opened) : db(std::move(opened)) { db.RefuseMarkedValues(); }
+
   beachdb::Db db;
 };
 

@@ -29,6 +29,78 @@ static void CheckMarkedPuts(beachdb_t* db) {
   beachdb_iterator_free(it);
 }
 
+#define CHECK_REFUSED(call) \
+  CHECK_FAILS(call, BEACHDB_INVALID_ARGUMENT, "hash': its value is marked")
+
+// A server's metadata is a marked value, so no read that hides the mark may return one.
+static void CheckGetsRefuseMarkedValue(beachdb_t* db) {
+  const char* keys[] = {"absent", "!space!hash"};
+  const size_t sizes[] = {6, 11};
+  char* value = NULL;
+  char buffer[8];
+  size_t size = 0;
+  bool found = false;
+  beachdb_pinned_t* pinned = NULL;
+  beachdb_values_t* values = NULL;
+  CHECK_REFUSED(beachdb_get(db, NULL, keys[1], sizes[1], &value, &size));
+  CHECK_REFUSED(
+      beachdb_get_into(db, NULL, keys[1], sizes[1], buffer, sizeof buffer, &size, &found));
+  CHECK_REFUSED(beachdb_get_pinned(db, NULL, keys[1], sizes[1], &pinned));
+  CHECK_REFUSED(beachdb_multi_get(db, NULL, 2, keys, sizes, &values));
+
+  const char* name = "hash";
+  const size_t name_size = 4;
+  beachdb_keyspace_t* space = NULL;
+  CHECK_OK(beachdb_get_keyspace(db, "space", &space));
+  CHECK_REFUSED(beachdb_keyspace_get(space, NULL, name, name_size, &value, &size));
+  CHECK_REFUSED(beachdb_keyspace_get_pinned(space, NULL, name, name_size, &pinned));
+  CHECK_REFUSED(beachdb_keyspace_multi_get(space, NULL, 1, &name, &name_size, &values));
+  beachdb_keyspace_free(space);
+
+  beachdb_transaction_t* transaction = NULL;
+  CHECK_OK(beachdb_begin_transaction(db, &transaction));
+  CHECK_REFUSED(beachdb_transaction_get(transaction, keys[1], sizes[1], &value, &size));
+  CHECK_REFUSED(beachdb_transaction_multi_get(transaction, 2, keys, sizes, &values));
+  beachdb_transaction_free(transaction);
+}
+
+static void CheckRefusals(void) {
+  uint64_t now = 1000;
+  beachdb_t* db = OpenQuietly("marked");
+  CHECK_OK(beachdb_set_clock_ms(db, Now, &now));
+  beachdb_batch_t* batch = beachdb_batch_create();
+  CHECK_OK(beachdb_batch_put_marked(batch, "!space!hash", 11, "\x01", 1, 0));
+  CHECK_OK(beachdb_batch_put_marked(batch, "expired", 7, "\x01", 1, 1500));
+
+  const char* key = "!space!hash";
+  const size_t key_size = 11;
+  beachdb_values_t* values = NULL;
+  beachdb_transaction_t* writer = NULL;
+  CHECK_OK(beachdb_begin_transaction(db, &writer));
+  CHECK_OK(beachdb_transaction_write(writer, batch));
+  CHECK_REFUSED(beachdb_transaction_multi_get(writer, 1, &key, &key_size, &values));
+  beachdb_transaction_free(writer);
+
+  CHECK_OK(beachdb_write(db, NULL, batch));
+  beachdb_batch_free(batch);
+  now = 2000;
+  ExpectValue(db, NULL, "expired", NULL);
+  CheckGetsRefuseMarkedValue(db);
+  CHECK_OK(beachdb_flush(db));
+  CheckGetsRefuseMarkedValue(db);
+
+  beachdb_t* reader = NULL;
+  char* value = NULL;
+  size_t size = 0;
+  CHECK_OK(beachdb_open_read_only("marked", NULL, &reader));
+  CHECK_REFUSED(beachdb_get(reader, NULL, key, key_size, &value, &size));
+  beachdb_free(reader);
+
+  Put(db, key, "plain");
+  ExpectValue(db, NULL, key, "plain");
+  beachdb_free(db);
+}
+
 int main(void) {
   uint64_t now = 1000;
   beachdb_t* db = OpenQuietly("many");
@@ -75,5 +147,6 @@ int main(void) {
   beachdb_iterator_free(it);
   CheckMarkedPuts(db);
   beachdb_free(db);
+  CheckRefusals();
   return 0;
 }

@@ -56,7 +56,7 @@ class Handles {
 
 // An open database. The destructor closes it, which happens when a thread exits without close().
 struct Store {
-  explicit Store(Db opened) : db(std::move(opened)) {}
+  explicit Store(Db opened) : db(std::move(opened)) { db.RefuseMarkedValues(); }
 
   // Returns the snapshot with the given number, or nullptr for the number 0.
   std::shared_ptr<Snapshot> FindSnapshot(const Js& js, napi_value number) const {

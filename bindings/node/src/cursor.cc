@@ -106,8 +106,13 @@ class Cursor {
     Iterator& iterator = MoveToNextEntry();
     positioned_ = false;  // stays false if this function throws or fails
     std::size_t last_key_at = 0;
+    Status refusal;
     while (iterator.Valid()) {
       const std::string_view key = iterator.key();
+      if (value_format_ != Format::kNone && iterator.marked()) {
+        refusal = MarkedValueError(key);
+        break;
+      }
       const std::string_view value = value_format_ == Format::kNone ? "" : iterator.value();
       last_key_at = chunk_.size();
       chunk_.append(key).append(value);
@@ -119,6 +124,7 @@ class Cursor {
       position_.assign(chunk_, last_key_at, sizes_.back().first);
       position_returned_ = true;
     }
+    if (!refusal.ok()) return refusal;
     positioned_ = iterator.Valid();
     ended_ = !positioned_ && iterator.status().ok();
     return iterator.status();

@@ -24,6 +24,12 @@ constexpr std::uint64_t kInlineLoadBytesMax = 1u << 20;
 // Selects what a lookup returns for a key that exists. lib/native.js has the same numbers.
 enum class Wanted : std::uint8_t { kValue, kExpiry };
 
+void RefuseMarked(std::span<KeyLookup> lookups) {
+  for (KeyLookup& lookup : lookups) {
+    if (lookup.marked()) lookup.status = MarkedValueError(lookup.key);
+  }
+}
+
 // The arguments that follow the database and the keys.
 struct LookupRequest {
   LookupRequest(const Js& js, const Arguments& args, const Store& store)
@@ -40,6 +46,7 @@ struct LookupRequest {
       db.LookupKeys(lookups, options, kInlineLoadBytesMax);
     } else {
       db.LookupBounded(lookups, options, kInlineLoadBytesMax, /*now_ms=*/0);
+      RefuseMarked(lookups);
     }
     return std::ranges::none_of(lookups, [](const KeyLookup& lookup) {
       return !lookup.status.ok() && lookup.status.error().code() == Code::kBusy;
@@ -52,6 +59,7 @@ struct LookupRequest {
       db.LookupKeys(lookups, options);
     } else {
       db.LookupMany(lookups, options);
+      RefuseMarked(lookups);
     }
   }
 

@@ -33,6 +33,32 @@ napi_value ValuesToArray(const Js& js, const std::vector<std::optional<std::stri
   return js.Array(items);
 }
 
+// Returns true if `key` has a marked value, which only an iterator of a transaction reports.
+bool HasMarkedValue(Transaction& transaction, const std::string& key) {
+  const std::string next_key = key + '\0';
+  Iterator iterator = transaction.NewIterator({.lower = key, .upper = next_key});
+  iterator.SkipValues();
+  iterator.SeekToFirst();
+  return iterator.Valid() && iterator.marked();
+}
+
+// Returns the values of `keys`. With Format::kNone, the caller asks only which keys exist, so a
+// marked value is no error.
+std::vector<std::optional<std::string>> ReadValues(Transaction& transaction,
+                                                   const std::vector<std::string>& keys,
+                                                   Format format) {
+  const std::vector<std::string_view> views(keys.begin(), keys.end());
+  auto found = transaction.MultiGet(views);
+  if (found.ok() || format != Format::kNone) return Require(std::move(found));
+  std::vector<std::optional<std::string>> values;
+  values.reserve(keys.size());
+  for (const std::string& key : keys) {
+    values.push_back(HasMarkedValue(transaction, key) ? std::string()
+                                                      : Require(transaction.Get(key)));
+  }
+  return values;
+}
+
 // Performs an add or an append, and returns the new number or length.
 std::int64_t UpdateValue(Transaction& transaction, const WriteRequest& request) {
   if (request.kind == RequestKind::kAdd)
@@ -57,8 +83,7 @@ napi_value GetInTransaction(const Js& js, const Arguments& args) {
   const std::shared_ptr<Transaction> transaction = store->transactions.Find(js.ToUint32(args[1]));
   const Format format = js.ToFormat(args[3]);
   return RunOnPool(js, store, [transaction, keys = std::move(keys), format]() -> Job::Reply {
-    const std::vector<std::string_view> views(keys.begin(), keys.end());
-    return [values = Require(transaction->MultiGet(views)), format](const Js& reply) {
+    return [values = ReadValues(*transaction, keys, format), format](const Js& reply) {
       return ValuesToArray(reply, values, format);
     };
   });

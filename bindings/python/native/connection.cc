@@ -8,7 +8,9 @@
 
 namespace beachdb::python {
 
-Connection::Connection(Db db) : db_(std::make_unique<Db>(std::move(db))) {}
+Connection::Connection(Db db) : db_(std::make_unique<Db>(std::move(db))) {
+  db_->RefuseMarkedValues();
+}
 
 Connection::~Connection() {
   // In a forked child, Db's destructor leaves the parent's database untouched.

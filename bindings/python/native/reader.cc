@@ -57,6 +57,10 @@ nanobind::object Reader::Get(const Space& space, nanobind::handle key) const {
   const Bytes name = Bytes::Key(space, key);
   KeyLookup lookup{.key = name.view()};
   Lookup<&Db::LookupBounded>(lookup);
+  if (lookup.marked()) {
+    lookup.value.reset();
+    Raise(MarkedValueError(lookup.key));
+  }
   return ValueOrNone(lookup);
 }
 
@@ -82,10 +86,11 @@ nanobind::list Reader::GetMany(const Space& space, const nanobind::tuple& keys) 
   }
   nanobind::list values;
   Call([&](Db& db, const Snapshot* view) { db.LookupMany(lookups, {.snapshot = view}); });
-  const auto failed = std::find_if(lookups.begin(), lookups.end(),
-                                   [](const KeyLookup& lookup) { return !lookup.status.ok(); });
+  const auto failed = std::find_if(lookups.begin(), lookups.end(), [](const KeyLookup& lookup) {
+    return !lookup.status.ok() || lookup.marked();
+  });
   if (failed != lookups.end()) {
-    const Error error = failed->status.error();
+    const Error error = failed->marked() ? MarkedValueError(failed->key) : failed->status.error();
     lookups.clear();
     Raise(error);
   }

@@ -133,6 +133,11 @@ void Scan::Fill() {
       remaining_ = 0;
       break;
     }
+    if (output_ != ScanOutput::kKeys && iterator_->marked()) {
+      status_ = MarkedValueError(iterator_->key());
+      remaining_ = 0;
+      break;
+    }
     const std::string_view key =
         output_ == ScanOutput::kValues ? "" : iterator_->key().substr(space_size_);
     const std::string_view value = output_ == ScanOutput::kKeys ? "" : iterator_->value();

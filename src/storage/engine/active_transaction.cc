@@ -129,9 +129,11 @@ Result<T> ActiveTransaction::Read(std::string_view key, Use use) {
 }
 
 Result<bool> ActiveTransaction::Get(std::string_view key, std::string* value) {
-  return Read<bool>(key, [value](const KeyState& state) {
-    if (state.exists) value->assign(state.value);
-    return state.exists;
+  return Read<bool>(key, [&](const KeyState& state) -> Result<bool> {
+    if (!state.exists) return false;
+    if (state.marked && engine_.refuses_marked()) return MarkedValueError(key);
+    value->assign(state.value);
+    return true;
   });
 }
 
@@ -158,7 +160,10 @@ Result<std::vector<std::optional<std::string>>> ActiveTransaction::MultiGet(
   for (std::size_t i = 0; i < keys.size(); ++i) {
     RETURN_IF_ERROR(Engine::CheckKey(keys[i]));
     if (const std::optional<BatchOp> own = OwnWrite(keys[i])) {
-      if (const KeyState state = StateAfterOwn(*own); state.exists) values[i].emplace(state.value);
+      const KeyState state = StateAfterOwn(*own);
+      if (!state.exists) continue;
+      if (state.marked && engine_.refuses_marked()) return MarkedValueError(keys[i]);
+      values[i].emplace(state.value);
     } else {
       lookups.push_back({keys[i]});
       places.push_back(i);
@@ -185,6 +190,7 @@ Result<std::vector<std::optional<std::string>>> ActiveTransaction::MultiGet(
     reads_.AddKey(lookup.key);
     reads_.AddExpiry(Moment::OfMs(lookup.expires_at_ms));
     NoteTtl(Moment::OfMs(lookup.expires_at_ms));
+    if (lookup.marked() && engine_.refuses_marked()) return MarkedValueError(lookup.key);
     if (lookup.value.has_value()) value.emplace(lookup.value->view());
     lookup.value.reset();
   }

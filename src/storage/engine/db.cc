@@ -197,6 +197,10 @@ Result<std::vector<std::optional<std::string>>> Db::MultiGet(std::span<const std
   return engine_->MultiGet(keys, options);
 }
 
+void Db::RefuseMarkedValues() {
+  if (IsOpen(engine_)) engine_->RefuseMarkedValues();
+}
+
 void Db::LookupMany(std::span<KeyLookup> lookups, const LookupOptions& options) const {
   LookupBounded(lookups, options, UINT64_MAX, 0);
 }

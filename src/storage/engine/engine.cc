@@ -468,6 +468,14 @@ ReadState* Engine::StateFor(const ReadOptions& options, Seqno* snapshot) const {
   }
 }
 
+Error MarkedValueError(std::string_view key) {
+  return {Code::kInvalidArgument,
+          "cannot read key '" + EscapeBytes(key) +
+              "': its value is marked, as is the metadata that a server stores for a collection or "
+              "a string in chunks: read the key through the server or with `beach get`, or read "
+              "your own marked value with a lookup or an iterator in C or C++"};
+}
+
 Result<bool> Engine::Get(std::string_view key, std::string* value, const ReadOptions& options) {
   RETURN_IF_ERROR(CheckKey(key));
   EpochGuard guard;
@@ -476,6 +484,7 @@ Result<bool> Engine::Get(std::string_view key, std::string* value, const ReadOpt
   PointHit hit;
   PointReader reader(context_, guard, *state, snapshot, options.fill_cache);
   RETURN_IF_ERROR(reader.Get(key, &hit));
+  if (IsMarked(hit) && refuses_marked()) return MarkedValueError(key);
   if (hit.found) value->assign(hit.value);
   return hit.found;
 }
@@ -490,6 +499,7 @@ Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
   PointReader reader(context_, guard, *state, snapshot, options.fill_cache);
   RETURN_IF_ERROR(reader.Get(key, &hit));
   if (!hit.found) return std::optional<PinnedValue>();
+  if (IsMarked(hit) && refuses_marked()) return MarkedValueError(key);
   return std::optional(Pin(hit, *state, context_.pinned_values));
 }
 
@@ -501,7 +511,8 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
   Seqno snapshot = 0;
   const ReadState* state = StateFor(options, &snapshot);
   PointReader reader(context_, guard, *state, snapshot, options.fill_cache);
-  RETURN_IF_ERROR(reader.GetMany(keys, values));
+  ASSIGN_OR_RETURN(const std::optional<std::size_t> marked, reader.GetMany(keys, values));
+  if (marked.has_value() && refuses_marked()) return MarkedValueError(keys[*marked]);
   return values;
 }
 

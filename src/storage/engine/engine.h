@@ -18,6 +18,7 @@
 // Thread safety: all methods are thread-safe between Open and Close.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -114,6 +115,7 @@ class Engine {
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key, const ReadOptions& options);
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options);
+  void RefuseMarkedValues() { refuses_marked_.store(true, std::memory_order_relaxed); }
   enum class LargeValues : std::uint8_t { kRead, kSkip };
   std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
                               std::uint64_t load_bytes_max, std::uint64_t now_ms,
@@ -173,6 +175,8 @@ class Engine {
     writer.applied_index = options.applied_index;
   }
   static Status CheckKey(std::string_view key);
+  // Returns true if the reads that cannot report a mark must fail for a marked value.
+  bool refuses_marked() const { return refuses_marked_.load(std::memory_order_relaxed); }
   // Returns the set of memtables and tables that a read must search, and stores the sequence number
   // to read at in `*snapshot`. The set is loaded before the sequence number (read_state.h explains
   // why).
@@ -204,6 +208,7 @@ class Engine {
   // This mutex serializes SetMemoryBudget, and is taken before all other locks.
   Mutex budget_mu_;
   bool in_memory_ = false;  // set once, during open
+  std::atomic<bool> refuses_marked_ = false;
 };
 
 }  // namespace beachdb

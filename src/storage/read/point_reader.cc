@@ -39,6 +39,7 @@ struct CopiedAnswers {
   std::string_view Key(std::size_t i) const { return keys[i]; }
   void Found(std::size_t i, const PointHit& hit) {
     values[i].emplace(hit.value);
+    if (IsMarked(hit)) marked = i;
     ++found;
   }
   static Status Failed(std::size_t /*i*/, Status why) { return why; }
@@ -46,6 +47,7 @@ struct CopiedAnswers {
   std::span<const std::string_view> keys;
   std::span<std::optional<std::string>> values;
   std::uint64_t found = 0;
+  std::optional<std::size_t> marked = {};
 };
 
 struct PinnedAnswers {
@@ -63,7 +65,7 @@ struct PinnedAnswers {
       lookups[i].value = Pin(hit, state, pins);
     }
     lookups[i].expires_at_ms = hit.expires_at.Ms();
-    lookups[i].is_marked = TrailerKind(hit.table.trailer) == Kind::kPutMarked;
+    lookups[i].is_marked = IsMarked(hit);
     ++found;
   }
   Status Failed(std::size_t i, Status why) const {
@@ -509,10 +511,11 @@ Status PointReader::GetAll(std::size_t count, Answers& answers) {
   return OkStatus();
 }
 
-Status PointReader::GetMany(std::span<const std::string_view> keys,
-                            std::span<std::optional<std::string>> values) {
+Result<std::optional<std::size_t>> PointReader::GetMany(
+    std::span<const std::string_view> keys, std::span<std::optional<std::string>> values) {
   CopiedAnswers answers{keys, values};
-  return GetAll(keys.size(), answers);
+  RETURN_IF_ERROR(GetAll(keys.size(), answers));
+  return answers.marked;
 }
 
 void PointReader::LookupMany(std::span<KeyLookup> lookups, ReadState& state) {

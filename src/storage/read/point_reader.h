@@ -58,6 +58,11 @@ struct PointHit {
   TableHit table;
 };
 
+// Returns true if the lookup has found a value that a marked put wrote.
+inline bool IsMarked(const PointHit& hit) {
+  return TrailerKind(hit.table.trailer) == Kind::kPutMarked && hit.found;
+}
+
 // Pins the value of `hit`, so that it stays valid after the reader is destroyed.
 inline PinnedValue Pin(PointHit& hit, ReadState& state, PinnedValues& values) {
   if (hit.in_memtable) return values.Pin(hit.value, state);
@@ -84,10 +89,11 @@ class PointReader {
   template <typename Notes>
   Status Get(std::string_view key, PointHit* hit, Notes&& notes);
   // Looks up all `keys`, and copies the value of keys[i] into values[i]. It interleaves the lookups
-  // of several keys, so that their CPU cache misses overlap.
+  // of several keys, so that their CPU cache misses overlap. Returns the index of one key whose
+  // value is marked, if there is any.
   // REQUIRES: both spans have the same size, and all values are empty.
-  Status GetMany(std::span<const std::string_view> keys,
-                 std::span<std::optional<std::string>> values);
+  Result<std::optional<std::size_t>> GetMany(std::span<const std::string_view> keys,
+                                             std::span<std::optional<std::string>> values);
   // Looks up many keys like GetMany, but pins the values instead of copying them, and stores a
   // separate status for each key. Elements of `lookups` whose status is already an error are
   // skipped. `state` must be the ReadState that was passed to the constructor.

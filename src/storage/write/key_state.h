@@ -22,7 +22,7 @@ struct KeyState {
 inline bool IsExpiry(Moment expires_at) { return expires_at.IsAfter({}); }
 
 inline KeyState StateOf(const PointHit& hit) {
-  return {hit.found, TrailerKind(hit.table.trailer) == Kind::kPutMarked, hit.value, hit.expires_at};
+  return {hit.found, IsMarked(hit), hit.value, hit.expires_at};
 }
 
 // Returns the state in which the write `op` leaves a key that it affects. `now` returns the time on

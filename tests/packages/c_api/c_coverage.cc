@@ -73,6 +73,8 @@ bool IsToldOtherwise(const Member& member) {
       "OkStatus",            // is NULL in C
       "Db::GetStats",        // C has beachdb_stats_to_string and _to_json
       "Db::GetValueStats",
+      "Db::RefuseMarkedValues",  // is called by every open in C
+      "MarkedValueError",
       "Db::GetChangeFeedStats",
       "ChangeFeed::kForever",  // is BEACHDB_FOREVER
       "ChangeFeed::changes",   // C has beachdb_change_feed_count and one function for each field

@@ -56,3 +56,36 @@ JS
   (cd "$1" && node keyspaces.mjs "$work/keyspaces")
   echo "ok: sublevels are keyspaces"
 }
+
+# Checks that the package in the project $1 never returns a server's metadata as a value.
+test_server_directory() {
+  mkdir "$1/served"
+  tar -C "$1/served" -xf "$root/tests/packages/released/data/collections.tar.gz" ./db
+  cat > "$1/served.mjs" <<'JS'
+import assert from "node:assert/strict";
+import { BeachLevel } from "beachdb";
+const [string, set] = ["a/replaced", "a/set/inline"]; // These keys are neighbours.
+const refusal = { code: "BEACHDB_INVALID_ARGUMENT", message: /'a\/set\/inline': its value is marked/ };
+async function check(source) {
+  await assert.rejects(source.get(set), refusal);
+  await assert.rejects(source.getMany([string, set]), refusal);
+  const iterator = source.iterator({ gte: string });
+  assert.deepEqual(await iterator.nextv(10), [[string, "a string now"]]);
+  await assert.rejects(iterator.next(), refusal);
+  await iterator.close();
+  await assert.rejects(source.values({ lte: set, reverse: true }).all(), refusal);
+  assert.equal(await source.get(string), "a string now");
+  assert.deepEqual(await source.hasMany([string, set, "absent"]), [true, true, false]);
+  assert.deepEqual(await source.keys({ gte: string, lte: set }).all(), [string, set]);
+}
+const db = new BeachLevel("served/db");
+await db.open();
+await check(db); // This pass reads from the disk, and the next one from the cache.
+await check(db);
+assert.throws(() => db.getSync(set), refusal);
+await db.transaction(check);
+await db.close();
+JS
+  (cd "$1" && node served.mjs)
+  echo "ok: reads refuse a server's metadata"
+}

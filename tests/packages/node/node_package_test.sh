@@ -31,6 +31,7 @@ test_package "$work/project"
 . "$root/tests/packages/node/guide_and_keyspaces.sh"
 test_guide "$work/project"
 test_keyspaces "$work/project" "$prefix/include" "$prefix/$(cached CMAKE_INSTALL_LIBDIR)"
+test_server_directory "$work/project"
 # Checks that the package still offers what its releases did (tests/packages/released/README.md).
 run_empty node "$root/tests/packages/released/api/node/package.cjs" "$work/project"
 

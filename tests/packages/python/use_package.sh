@@ -28,6 +28,9 @@ diff expected printed || { echo "FAILED: the README's examples print something e
 cp -r "$root/bindings/python/tests" tests
 "$@" -m unittest discover --start-directory tests
 
+tar -xf "$root/tests/packages/released/data/collections.tar.gz" ./db
+"$@" "$root/tests/packages/python/server_directory.py" db
+
 # Checks that the package still offers what its releases did (tests/packages/released/README.md).
 mkdir released
 cd released
