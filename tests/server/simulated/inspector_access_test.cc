@@ -32,6 +32,7 @@ std::map<std::string, std::pair<std::string, std::string>> FillAndListRequests(S
       "CONFIG SET slow-request 0\nMSET price:a 1 secret hidden shop:a 2\nBEACH.FLUSH\nSET secret "
       "again");
   sim.Ask("XADD log 1-1 a b\nXGROUP CREATE log g 0\nXREADGROUP GROUP g c STREAMS log >");
+  sim.Ask("OBJECT FREQ secret\nMGET secret shop:a");
   sim.Ask("JSON.SET doc $ [1,{}]\nFT.CREATE secrets PREFIX 1 secret SCHEMA a TAG");
   const std::string table = "?number=" + std::to_string(sim.db().GetStats().tables.at(0).number);
   return {{"session", {"", "shop"}},
@@ -48,6 +49,7 @@ std::map<std::string, std::pair<std::string, std::string>> FillAndListRequests(S
           {"keys", {"", "shop"}},
           {"search", {"?pattern=*&examine=1", "shop"}},
           {"usage", {"?delimiter=e", "shop"}},
+          {"hottest", {"?start=1", "shop"}},
           {"groups", {"?key=log", "reader"}},
           {"consumers", {"?key=log&group=g", "reader"}},
           {"pending", {"?key=log&group=g", "reader"}},

@@ -14,6 +14,7 @@
 #include "inspector/routes.h"
 #include "inspector/sample_log.h"
 #include "protocol/words.h"
+#include "service/eviction/access_table.h"
 #include "tests/server/simulated/inspector_client.h"
 #include "tests/support/campaign_seeds.h"
 
@@ -622,6 +623,57 @@ SIM_TEST(InspectorQueriesTest, TheServerKeepsTheSamplesOfTheLastTenMinutes) {
             596u);
   EXPECT_EQ(NumberIn(kept.front().at("counters"), "writes"), 0u);
   EXPECT_EQ(NumberIn(kept.back().at("counters"), "writes"), 1u);
+}
+
+void ReadKeyOften(SimServer& sim, const std::string& key, int times) {
+  std::string request = "GET " + key;
+  for (int i = 1; i < times; ++i) request += "\nGET " + key;
+  sim.Ask(request);
+}
+
+SIM_TEST(InspectorHottestTest, CountingBeginsOnlyOnRequest) {
+  Ask("SET a 1\nGET a");
+  const Visitor visitor(*this);
+  EXPECT_EQ(TextIn(visitor.Get("hottest"), "counting"), "off");
+  EXPECT_FALSE(service().accesses->is_on());
+  const Json started = visitor.Get("hottest", {{"start", "1"}});
+  EXPECT_EQ(TextIn(started, "counting"), "on");
+  EXPECT_TRUE(started.at("items").empty());
+  EXPECT_EQ(TextIn(visitor.Get("hottest", {{"db", "1"}}), "counting"), "off");
+  Ask("GET a");
+  EXPECT_EQ(Columns(visitor.Get("hottest").at("items"), {"key", "frequency"}),
+            Words{"\"a\" " + Ask("OBJECT FREQ a")});
+}
+
+SIM_TEST(InspectorHottestTest, APolicyWithoutFrequenciesIsNotMistakenForCounting) {
+  const Visitor visitor(*this);
+  ASSERT_EQ(Ask("CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru"), "OK");
+  EXPECT_EQ(TextIn(visitor.Get("hottest"), "counting"), "off");
+  ASSERT_EQ(Ask("CONFIG SET maxmemory-policy allkeys-lrm"), "OK");
+  EXPECT_EQ(TextIn(visitor.Get("hottest", {{"start", "1"}}), "counting"), "unavailable");
+}
+
+SIM_TEST(InspectorHottestTest, RanksTheSelectedKeysThatTheUserMayRead) {
+  Ask("MSET a:cold 1 a:hot 1 a:warm 1 b:hottest 1\nHSET a:hash f v");
+  Visitor visitor(*this);
+  visitor.Get("hottest", {{"start", "1"}});
+  Ask("HGET a:hash f");
+  ReadKeyOften(*this, "a:warm", 100);
+  ReadKeyOften(*this, "a:hot", 1000);
+  ReadKeyOften(*this, "b:hottest", 5000);
+  const auto ranked = [&](const Parameters& parameters) {
+    return Columns(visitor.All("hottest", "items", parameters), {"key"});
+  };
+  EXPECT_EQ(ranked({}), (Words{R"("b:hottest")", R"("a:hot")", R"("a:warm")", R"("a:hash")"}));
+  EXPECT_EQ(ranked({{"limit", "2"}}), (Words{R"("b:hottest")", R"("a:hot")"}));
+  EXPECT_EQ(ranked({{"pattern", "*m"}}), Words{R"("a:warm")"});
+  EXPECT_EQ(ranked({{"type", "hash"}}), Words{R"("a:hash")"});
+  // Each page ranks only the keys that it has examined.
+  EXPECT_EQ(ranked({{"examine", "2"}, {"limit", "1"}}),
+            (Words{R"("a:hash")", R"("a:hot")", R"("b:hottest")"}));
+  visitor.user = {.name = "shop", .reads = {"a:"}};
+  EXPECT_EQ(ranked({{"limit", "1"}}), Words{R"("a:hot")"});
+  EXPECT_EQ(NumberIn(visitor.Get("hottest"), "examined"), 4u);
 }
 
 }  // namespace

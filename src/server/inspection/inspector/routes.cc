@@ -47,6 +47,7 @@ constexpr InspectorRoute kInspectorRoutes[] = {
     {"keys",      Needs::kUser,    HttpWork::kInspect, KeysView,      {"db", "prefix", "delimiter", "cursor", "limit"}},
     {"search",    Needs::kUser,    HttpWork::kInspect, SearchView,    {"db", "prefix", "pattern", "or_pattern", "type", "cursor", "limit", "examine"}},
     {"usage",     Needs::kUser,    HttpWork::kInspect, UsageView,     {"db", "prefix", "pattern", "or_pattern", "type", "delimiter", "sample", "cursor", "limit", "examine"}},
+    {"hottest",   Needs::kUser,    HttpWork::kInspect, HottestView,   {"db", "prefix", "pattern", "or_pattern", "type", "start", "cursor", "limit", "examine"}},
     {"value",     Needs::kUser,    HttpWork::kInspect, ValueView,     {"db", "key", "reverse", "cursor", "limit"}},
     {"document",  Needs::kUser,    HttpWork::kInspect, DocumentView,  {"db", "key", "path", "cursor", "limit"}},
     {"groups",    Needs::kUser,    HttpWork::kInspect, GroupsView,    {"db", "key", "cursor", "limit"}},

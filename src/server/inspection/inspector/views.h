@@ -49,6 +49,9 @@ Reply SearchView(const Call& call);
 Reply DatabasesView(const Call& call);
 Reply UsageView(const Call& call);
 
+// hot_keys.cc
+Reply HottestView(const Call& call);
+
 // value_view.cc
 Reply ValueView(const Call& call);
 // Returns the bytes of a document, the items of a Bloom filter, or the elements of another type.
