@@ -18,6 +18,7 @@
 #include "commands/command_runner.h"
 #include "commands/keys/key_scan.h"
 #include "daemon/access/exposure.h"
+#include "daemon/shard_inspection.h"
 #include "inspector/page.h"
 #include "inspector/routes.h"
 #include "protocol/reply.h"
@@ -25,7 +26,6 @@
 #include "reports/metric_export.h"
 #include "reports/shard_facts.h"
 #include "reports/stop_safety.h"
-#include "routing/local_shards.h"
 #include "service/errors.h"
 #include "service/eviction/access_table.h"
 #include "service/eviction/key_uses.h"
@@ -178,6 +178,8 @@ class HttpReader {
 
   // Returns the user, or nullptr if a reload has removed the user since LogIn.
   const service::User* user() { return session_.user(); }
+  // Returns the login as of the latest call of user().
+  const service::Login& login() const { return session_.login(); }
 
   Result<HttpResponse> Key(const std::string& key) {
     RETURN_IF_ERROR(Begin({"db"}));
@@ -360,25 +362,10 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
   return AnswerReadiness(service, request);
 }
 
-HttpResponse Inspect(service::Service& service, const service::User& user,
+HttpResponse Inspect(service::Service& service, const service::Login& login,
                      const HttpRequest& request, const inspector::SampleLog* samples,
                      inspector::ArchiveSearch* archive) {
-  const std::string_view chosen = request.Parameter("shard");
-  const Result<std::shared_ptr<service::Shard>> shard =
-      service::LocalShard(service, chosen.empty() ? service.shard().number
-                                                  : protocol::ParseInteger(chosen).value_or(0));
-  if (!shard.ok()) return HttpError(400, "shard: " + shard.error().message());
-  const ServedDb& db = (*shard)->db;
-  const inspector::Subject subject{.fs = db.fs(),
-                                   .clock = service.clock,
-                                   .started = service.started,
-                                   .directory = db.path(),
-                                   .db = db.Current(),
-                                   .service = &service,
-                                   .samples = samples,
-                                   .shard = shard->get(),
-                                   .archive = archive};
-  HttpResponse response = inspector::Respond(subject, user, request);
+  HttpResponse response = InspectShard(service, login, request, samples, archive);
   response.charge = std::make_shared<service::Charge>(service.memory);
   const Status charged = response.charge->Grow(response.body.size());
   return charged.ok() ? std::move(response) : HttpError(503, charged.error().ToString());
@@ -441,7 +428,7 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request,
   if (!has_current_users && !ShowsOnlyState(path))
     return HttpError(503, "this node may have missed a change of the users; use another node");
   if (path.starts_with(inspector::kApiPath))
-    return Inspect(service, *user, request, samples, archive);
+    return Inspect(service, reader.login(), request, samples, archive);
   if (path == "/metrics" || path == "/status") {
     if (const Status allowed = user->CheckRule("info"); !allowed.ok())
       return HttpError(allowed.error());

@@ -14,6 +14,7 @@
 #include "daemon/rdb_sender.h"
 #include "daemon/replica_workers.h"
 #include "daemon/saving/saver.h"
+#include "daemon/shard_inspection.h"
 #include "daemon/startup/copied_clock.h"
 #include "daemon/users/user_keeper.h"
 #include "inspector/archive_search.h"
@@ -518,6 +519,11 @@ void Server::OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream
 
 void Server::WakeReactors() {
   for (const auto& reactor : reactors_) reactor->Wake();
+}
+
+Server::Response Server::Inspect(const service::Shard& shard, const service::User& user,
+                                 service::Arguments words) {
+  return InspectForPeer(shard, user, words);
 }
 
 service::PipelineQueue* Server::QueueOf(const service::Pipeline& pipeline) {

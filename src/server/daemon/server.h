@@ -25,6 +25,7 @@
 #include <string_view>
 #include <vector>
 
+#include "commands/inspecting_host.h"
 #include "daemon/access/access.h"
 #include "daemon/access/listeners.h"
 #include "daemon/reactor.h"
@@ -86,7 +87,7 @@ struct ServerContext {
   std::function<bool()> should_stop = {};  // lets a signal end the load of Redis's files
 };
 
-class Server final : private service::Host {
+class Server final : private service::InspectingHost {
  public:
   Server(service::Settings& settings, ServerContext context);
   ~Server() override;
@@ -135,6 +136,8 @@ class Server final : private service::Host {
   void WakeTimer() override;
   void AskToStop() override { context_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return context_.usage(); }
+  Response Inspect(const service::Shard& shard, const service::User& user,
+                   service::Arguments words) override;
 
   Status OpenDatabase() EXCLUDES(mu_);
   Status OpenStandaloneDatabase(const Options& engine);

@@ -20,7 +20,8 @@ std::shared_ptr<service::Shard> FirstShard(const service::Service& service) {
   return view != nullptr ? view->RouteOf(0).observer : service.shard().shared_from_this();
 }
 
-ShardCall::ShardCall(std::shared_ptr<service::Shard> shard, service::Arguments args)
+ShardCall::ShardCall(std::shared_ptr<service::Shard> shard, service::Arguments args,
+                     std::optional<service::Login> login)
     : clock_(shard->service.clock),
       pipeline_(std::make_shared<service::Pipeline>(0, shard->service.memory)) {
   service::Service& service = shard->service;
@@ -29,7 +30,7 @@ ShardCall::ShardCall(std::shared_ptr<service::Shard> shard, service::Arguments a
   pipeline_->route = spec->route;
   pipeline_->reads.data = pipeline_->reads.latest = spec->NeedsBarrier();
   pipeline_->client.dialect = protocol::Dialect::kUnframed;
-  pipeline_->client.login = service::ServerLogin(service.users);
+  pipeline_->client.login = login ? *std::move(login) : service::ServerLogin(service.users);
   pipeline_->client.timeout = kShardCallTimeout;
   pipeline_->on_complete = [is_complete = is_complete_](const service::PipelineRef& /*ended*/) {
     *is_complete = true;

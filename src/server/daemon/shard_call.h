@@ -1,4 +1,4 @@
-// Runs one command in the server's own name on any shard, wherever its leader is.
+// Runs one command on any shard, wherever its leader is.
 //
 // Thread safety: none.
 #pragma once
@@ -19,8 +19,10 @@ std::shared_ptr<service::Shard> FirstShard(const service::Service& service);
 
 class ShardCall {
  public:
-  // Submits the command. REQUIRES: it is a write, or the shard is an observer.
-  ShardCall(std::shared_ptr<service::Shard> shard, service::Arguments args);
+  // Submits the command. Without a login, it runs in the server's own name.
+  // REQUIRES: it is a write, or the shard is an observer.
+  ShardCall(std::shared_ptr<service::Shard> shard, service::Arguments args,
+            std::optional<service::Login> login = std::nullopt);
   ShardCall(const ShardCall&) = delete;
   ShardCall& operator=(const ShardCall&) = delete;
   ~ShardCall() { pipeline_->Abandon(); }

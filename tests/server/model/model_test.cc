@@ -134,6 +134,7 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
   succeeded.insert({"sync", "psync", "beach.page", "beach.confirm", "beach.return"});
   succeeded.insert({"beach.function", "beach.shared", "beach.stage", "beach.users"});
+  succeeded.insert("beach.inspect");
   succeeded.insert("beach.archive");  // The model's server has no archive.
   succeeded.insert("bgrewriteaof");   // It has no append-only files either.
   const int version = peer.Version();

@@ -82,6 +82,7 @@ Family ServerFamily() {
       {"BEACH.FUNCTION FLUSH", kPattern, "-ERR.*"},
       {"BEACH.SHARED EXPORT 1", kPattern, "-ERR.*"},
       {"BEACH.USERS 0", kPattern, "-ERR.*"},
+      {"BEACH.INSPECT keys", kPattern, "-ERR.*"},
       {"BEACH.RETURN a 1", kPattern, "-ERR.*"},
       {"BEACH.RECEIPTS LIST", kPattern, R"(\["0" \[\]\])"},
       // Redis has no equivalent of these three, so the model only sends forms that must fail.
@@ -224,6 +225,7 @@ Family ServerFamily() {
       {"BEACH.FUNCTION FLUSH", Need::kAdmin},
       {"BEACH.SHARED EXPORT 1", Need::kAdmin},
       {"BEACH.USERS 0", Need::kAdmin},
+      {"BEACH.INSPECT keys", Need::kAdmin},
       {"BEACH.RETURN w:key 1", Need::kAdmin},
       {"BEACH.IMPORT <w> x x"},
       {"BEACH.DIGEST <r>"},

@@ -103,7 +103,7 @@ Status Call::RequireKeys() const {
   const service::Shard* const shard = subject_.shard;
   if (shard == nullptr || shard->layout || !shard->service.is_sharded()) return OkStatus();
   return service::InvalidArgument(
-      "shard: each shard has a part of the keys; add shard=N for a shard that this node holds");
+      "shard: each shard has a part of the keys; add shard=N for one of them");
 }
 
 bool Call::Owns(std::string_view stored) const {

@@ -109,6 +109,14 @@ HttpWork WorkOf(std::string_view path) {
   return route != nullptr ? route->work : HttpWork::kMonitor;
 }
 
+bool MayUseAnyReplica(const server::HttpRequest& request) {
+  const InspectorRoute* route = FindRoute(request.path);
+  if (route == nullptr || route->work != HttpWork::kInspect) return false;
+  // The other routes show the files of one replica, and so do the raw keys.
+  const bool shows_keys = route->needs == Needs::kUser || route->name == "explain";
+  return shows_keys && request.Parameter("db") != "raw";
+}
+
 std::vector<std::string_view> RouteNames() {
   std::vector<std::string_view> names;
   for (const InspectorRoute& route : kInspectorRoutes) names.push_back(route.name);

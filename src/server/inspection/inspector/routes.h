@@ -21,6 +21,9 @@ server::HttpResponse Respond(const Subject& subject, const service::User& user,
 // Returns kInspect if the path is a route that may read files, and kMonitor for any other path.
 server::HttpWork WorkOf(std::string_view path);
 
+// Returns whether the request concerns the keys of a shard, so that any of its replicas may answer.
+bool MayUseAnyReplica(const server::HttpRequest& request);
+
 // Returns the names of all routes, such as "tree".
 std::vector<std::string_view> RouteNames();
 

@@ -15,6 +15,7 @@
 #include "base/try.h"
 #include "beachdb/backup.h"
 #include "commands/cluster_admin.h"
+#include "commands/inspecting_host.h"
 #include "commands/table.h"
 #include "reports/archive_report.h"
 #include "routing/local_shards.h"
@@ -324,6 +325,20 @@ Status Files(Call& call) {
   return call.ReplyValue(Value{{bytes.data(), got}});
 }
 
+// Runs a request of the inspector that a node without a replica has relayed with its user's login.
+Status InspectReplica(Call& call) {
+  RETURN_IF_ERROR(call.RequireUnboundedPool());
+  auto* const host = dynamic_cast<InspectingHost*>(&call.service.host);
+  if (host == nullptr) return InvalidArgument("this program has no inspector");
+  const UserRef& user = call.pipeline.client.login.user;
+  if (!call.service.users.are_current()) return TryAgain("the users of this node may be outdated");
+  if (user == nullptr)
+    return InvalidArgument("NOPERM the node that holds the shard does not know this user");
+  const InspectingHost::Response response =
+      host->Inspect(call.shard(), *user, call.args.subspan(1));
+  return Call::Replied(call.reply.Array(2).Integer(response.status).Bytes(response.body));
+}
+
 }  // namespace
 
 std::span<const CommandRow> EngineCommands() {
@@ -365,6 +380,15 @@ std::span<const CommandRow> EngineCommands() {
        {.syntax = "[name [offset size]]",
         .summary = "Lists or reads the files of the database.",
         .cost = "O(f) for f files, or O(size)"}},
+      {{.name = "beach.inspect",
+        .arity = -2,
+        .route = kScan,
+        .run = InspectReplica,
+        .flags = kAdmin | kServerOnly | kThisNode | kNotInScripts},
+       {.syntax = "path [name value ...]",
+        .summary = "Answers a request of the inspector for a node that lacks the shard. Only the "
+                   "server runs it.",
+        .cost = "The cost of the route"}},
       {{.name = "beach.flush",
         .arity = 1,
         .route = kMaintenance,

@@ -53,8 +53,8 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
     add(kNode, {"psubscribe", "pubsub", "punsubscribe", "ssubscribe", "subscribe", "sunsubscribe",
                 "unsubscribe"});
     add(kNode, {"beach.backup", "beach.compact", "beach.deadline", "beach.durability",
-                "beach.files", "beach.flush", "beach.order", "beach.piece", "beach.release",
-                "beach.stats", "beach.verify"});
+                "beach.files", "beach.flush", "beach.inspect", "beach.order", "beach.piece",
+                "beach.release", "beach.stats", "beach.verify"});
     add(kNode, {"bgrewriteaof", "bgsave", "save"});
     add(kHomeSlot, {"exec", "publish", "waitaof"});
     add(kDatabase, {"beach.count", "beach.delrange", "beach.open", "beach.range", "dbsize",
