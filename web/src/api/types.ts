@@ -246,6 +246,17 @@ export interface KeySummary {
   expires_at_ms: number | null;
 }
 
+export interface HotKey {
+  key: string;
+  type: string;
+  frequency: number;
+}
+
+export interface Hottest extends Progress {
+  counting: string;
+  items: HotKey[];
+}
+
 export interface Value {
   key: string;
   type: string;
@@ -466,6 +477,7 @@ export interface Cluster {
     term: number;
     leader: string | null;
     healthy: boolean;
+    cluster_version: number;
     problems: string[];
     commit_index: number;
     log_bytes: number;
@@ -551,6 +563,7 @@ export interface Replies {
   search: Progress & { items: KeySummary[] };
   databases: { databases: { db: string; keys: number; exact: boolean }[] };
   usage: Progress & { items: PrefixTally[]; ungrouped: Tally; rest: Tally | null };
+  hottest: Hottest;
   value: Value;
   document: DocumentPage;
   indexes: { next: string | null; indexes: SearchIndex[] };

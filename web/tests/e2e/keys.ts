@@ -137,8 +137,8 @@ export async function keyTests(scenario: Scenario): Promise<void> {
     await tab.page.getByRole("searchbox").fill("*cart*");
     await tab.page.getByLabel("Type").selectOption("string");
     await tab.sees("2 matches", tab.region("Key list"));
-    await tab.sees(/The string keys that match \*cart\*Keys2Size/, tab.region("Sizes"));
-    await tab.region("Sizes").getByRole("link").click();
+    await tab.sees(/The string keys that match \*cart\*Hottest keysKeys2Size/, tab.region("Sizes"));
+    await tab.region("Sizes").getByRole("link", { name: "odd:" }).click();
     await tab.sees("2 matches in 4 keys", tab.region("Key list"));
   });
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Cluster } from "../../src/api/types";
-import { run, Server, setMany } from "../support/programs";
+import { run, Server, setMany, TIMEOUT_MS } from "../support/programs";
 import type { Scenario } from "../support/tab";
 
 export async function shardTests(scenario: Scenario): Promise<void> {
@@ -62,7 +62,7 @@ export async function shardTests(scenario: Scenario): Promise<void> {
     assert.equal(await tab.page.getByLabel("Shard", { exact: true }).inputValue(), "3");
   });
 
-  await scenario("a node that lacks a shard says so", async (tab) => {
+  await scenario("a shard without a live replica is reported", async (tab) => {
     await tab.page.route("**/api/cluster", async (route) => {
       const json = (await (await route.fetch()).json()) as Cluster;
       for (const shard of json.status.sharding?.shards ?? []) {
@@ -71,9 +71,48 @@ export async function shardTests(scenario: Scenario): Promise<void> {
       await route.fulfill({ json });
     });
     await tab.open(node.url, "keys?pattern=fo?&key=foo");
-    await tab.sees("This node lacks the keys of some shards");
-    await tab.sees("Other nodes may have more.", tab.region("Key list"));
+    await tab.sees("This node cannot show the keys of some shards");
+    await tab.sees("The missing shards may have more.", tab.region("Key list"));
     await tab.sees("Shard 3 is on no live node.", tab.region("Key details"));
+    await tab.leave();
+  });
+
+  await scenario("the hottest keys of all shards are ranked, once a user asks", async (tab) => {
+    await tab.open(node.url, "keys");
+    await tab.link("Hottest keys").click();
+    const card = tab.region("Hottest keys");
+    await tab.sees("does not count", card);
+    await tab.button("Start counting").click();
+    await tab.sees("No uses have been counted yet", card);
+    node.send(...Array<string>(500).fill("GET foo"), "GET user:0007");
+    await tab.button("Rank again").click();
+    await tab.sees(/foo.*user:0007/, card);
+    await card.getByRole("link", { name: "foo" }).click();
+    await tab.sees("in-slot-12182", tab.region("Key details"));
+    await tab.leave();
+  });
+
+  await scenario("a node without any replica shows the keys of all shards", async (tab) => {
+    const peers = await node.printed(/peer address (\S+)\n/);
+    // This memory is too small for a replica.
+    const options = { memory: "16mb", "peer-port": "0", cluster: "join", "cluster-peers": peers };
+    const outsider = await Server.start(options);
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    while (!(await fetch(new URL("/ready", outsider.url), { signal })).ok);
+    tab.expectFailedRequests(/status of 503/);
+    await tab.open(outsider.url, "tree");
+    await tab.sees("This node has no replica of any shard");
+    await tab.go("keys?key=foo");
+    await tab.sees("in-slot-12182", tab.region("Key details"));
+    await tab.link("Read path").click();
+    await tab.sees(/memtable/i, tab.region("Key details"));
+    assert.equal(await tab.link("Locate in the tree").count(), 0);
+    await tab.go("keys?pattern=user:00?7");
+    await tab.sees(/10 matches.*The search is complete/, tab.region("Key list"));
+    await tab.go("queues");
+    await tab.sees(/queue:a.*queue:b/, tab.region("Queue list"));
+    await tab.go("indexes");
+    await tab.sees(/i1.*shell:1.*i2.*shell:2/);
     await tab.leave();
   });
 }

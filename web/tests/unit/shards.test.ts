@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Shard, ShardReplica, Sharding } from "../../src/api/types";
 import { BY_KEY, byDatabase, mergePages } from "../../src/lib/merge";
-import { changesOf, readableOn, slotOf } from "../../src/views/shards/model";
+import { availableOn, changesOf, readableOn, slotOf } from "../../src/views/shards/model";
 
 function replica(node: string, state = "live", snapshot_bytes = 0): ShardReplica {
   return { node, voter: state === "live", state, snapshot_bytes_done: 1024, snapshot_bytes };
@@ -30,6 +30,13 @@ void test("a node shows neither a sealed shard nor one that is still arriving", 
     readableOn(SHARDING, "a").map(({ number }) => number),
     [4],
   );
+});
+
+void test("a node shows its own shards first, and the others once the cluster is upgraded", () => {
+  const available = (version: number) =>
+    availableOn(SHARDING, "b", version).map(({ number }) => number);
+  assert.deepEqual(available(4), [3, 4]);
+  assert.deepEqual(available(3), [3]);
 });
 
 void test("each split, purge and copy is listed with its progress", () => {

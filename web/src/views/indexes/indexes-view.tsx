@@ -6,7 +6,7 @@ import { Empty, Loaded } from "../../components/states";
 import { usePagedQuery } from "../../hooks/use-pages";
 import { byDatabase, mergePages } from "../../lib/merge";
 import { useSession } from "../../shell/session";
-import { Elsewhere, useCoverage } from "../shards/shard-scope";
+import { MissingShards, useCoverage } from "../shards/shard-scope";
 import { IndexCard } from "./index-card";
 
 const POLL_MS = 2000;
@@ -41,7 +41,7 @@ export function IndexesView() {
         title="Indexes"
         subtitle="A search index covers the hashes or the JSON documents under its prefixes, and changes with each write."
       />
-      <Elsewhere coverage={coverage} subject="indexes" />
+      <MissingShards coverage={coverage} subject="indexes" />
       <Loaded query={query}>
         {({ items: indexes }) =>
           indexes.length === 0 ? (

@@ -34,8 +34,8 @@ export function KeyDetails(props: { place: Place; name: string; reload: () => vo
         <h2>
           <EscapedText text={name} />
         </h2>
-        {reads_all && storedUnchanged && coverage.shards.length > 0 && (
-          <a href={href("tree", { key: name, shard: coverage.shards[0] })}>Locate in the tree</a>
+        {reads_all && storedUnchanged && coverage.local.length > 0 && (
+          <a href={href("tree", { key: name, shard: coverage.local[0] })}>Locate in the tree</a>
         )}
         <IconButton icon="refresh" label="Reload the key" onClick={reload} />
       </div>

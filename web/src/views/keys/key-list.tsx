@@ -13,7 +13,7 @@ import { BY_KEY, mergePages } from "../../lib/merge";
 import { replaceRoute } from "../../shell/browser";
 import { useSession } from "../../shell/session";
 import type { Coverage } from "../shards/shard-scope";
-import { crumbs, linkTo, type Place } from "./place";
+import { crumbs, HOTTEST, linkTo, type Place } from "./place";
 import { anywhere, patternParameters } from "./search";
 import { TypeBadge, valueSize } from "./value-type";
 
@@ -85,7 +85,8 @@ function SearchAnywhere({ place }: { place: Place }) {
 
 function NoKeys({ place, coverage }: Props) {
   const { reads_all } = useSession();
-  if (coverage.elsewhere.length > 0) return <Empty icon="key" title="This node has no such key" />;
+  if (coverage.missing.length > 0)
+    return <Empty icon="key" title="The available shards have no such key" />;
   if (place.pages.length > 0) return <Empty icon="key" title="There are no further keys" />;
   if (!reads_all) {
     return <Empty icon="key" title="There are no keys here that you may read" />;
@@ -154,7 +155,7 @@ function SearchProgress({ matches, coverage }: { matches: Matches<Entry>; covera
   const { items, examined, next, searching } = matches;
   const found = `${count(items.length, "match", "matches")} in ${count(examined, "key")}.`;
   const end =
-    coverage.elsewhere.length > 0 ? "Other nodes may have more." : "The search is complete.";
+    coverage.missing.length > 0 ? "The missing shards may have more." : "The search is complete.";
   return (
     <p class="muted small search-progress" role="status">
       {found} {next === null && end}
@@ -224,7 +225,7 @@ export function KeyList({ place, coverage }: Props) {
         ))}
         {key !== undefined && (
           <a class="aside" href={linkTo(place, { key: undefined })}>
-            Sizes
+            {place.show === HOTTEST ? "Hottest keys" : "Sizes"}
           </a>
         )}
       </nav>

@@ -7,10 +7,11 @@ import { amount } from "../../lib/format";
 import type { Route } from "../../lib/route";
 import { navigate } from "../../shell/browser";
 import { useSession } from "../../shell/session";
-import { Elsewhere, ReplicaScope, useCoverage, useKeyCoverage } from "../shards/shard-scope";
+import { MissingShards, ReplicaScope, useCoverage, useKeyCoverage } from "../shards/shard-scope";
+import { HottestView } from "./hottest-view";
 import { KeyDetails } from "./key-details";
 import { KeyList } from "./key-list";
-import { DEFAULT_DELIMITER, linkTo, type Place, placeOf } from "./place";
+import { DEFAULT_DELIMITER, HOTTEST, linkTo, type Place, placeOf } from "./place";
 import { keyOf, parseSearch, textOf } from "./search";
 import { UsageView } from "./usage-view";
 import { TYPE_NAMES, valueType } from "./value-type";
@@ -36,7 +37,7 @@ function Toolbar({ place, reload: reloadPanes }: { place: Place; reload: () => v
   const titleOf = (db: string) => {
     const name = db === "raw" ? "Raw keys" : `Database ${db}`;
     const found = counts.data?.find((database) => database.db === db);
-    const isKnown = found && found.keys > 0 && coverageOf(db).elsewhere.length === 0;
+    const isKnown = found && found.keys > 0 && coverageOf(db).missing.length === 0;
     return isKnown ? `${name} (${amount(found.keys, found.exact)})` : name;
   };
   return (
@@ -115,14 +116,15 @@ function Panes({ place, reload }: { place: Place; reload: () => void }) {
   const coverage = useKeyCoverage()(db);
   const { shards } = coverage;
   const selection = JSON.stringify([db, prefix, delimiter, pattern, type, shards]);
+  const Summary = place.show === HOTTEST && db !== "raw" ? HottestView : UsageView;
   return (
     <>
-      <Elsewhere coverage={coverage} subject="keys" />
+      <MissingShards coverage={coverage} subject="keys" />
       <div class={key === undefined ? "key-panes" : "key-panes has-key"}>
         <KeyList place={place} coverage={coverage} />
         {key !== undefined && <KeyDetails place={place} name={key} reload={reload} />}
         {key === undefined && shards.length > 0 && (
-          <UsageView key={selection} place={place} coverage={coverage} />
+          <Summary key={selection} place={place} coverage={coverage} />
         )}
       </div>
     </>

@@ -17,6 +17,8 @@ export interface Place {
 }
 
 export const DEFAULT_DELIMITER = ":";
+/** While no key is open, this value of `show` selects the hottest keys instead of the sizes. */
+export const HOTTEST = "hottest";
 
 // A change of one of these fields selects another list.
 const LIST_FIELDS = ["db", "prefix", "delimiter", "pattern", "type"] as const;

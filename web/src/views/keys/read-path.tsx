@@ -1,7 +1,8 @@
+import { useContext } from "preact/hooks";
 import type { Explanation, Step } from "../../api/types";
 import { Badge, Meter } from "../../components/layout";
 import { Loaded } from "../../components/states";
-import { TableLink } from "../../components/table-link";
+import { HasTables, TableLink } from "../../components/table-link";
 import { useReply } from "../../hooks/use-query";
 import { bytes, count, duration, entries, integer, label, levelName } from "../../lib/format";
 import { groupNeighbours } from "../../lib/groups";
@@ -60,13 +61,18 @@ function StepName({ step, tables }: { step: Step; tables: number }) {
 
 function BlockSearch({ step: { block, table } }: { step: Step }) {
   const { admin } = useSession();
+  const hasTable = useContext(HasTables);
   if (!block) return null;
   const name = `block ${integer(block.index)}`;
   return (
     <>
       The read took{" "}
-      {admin ? <a href={href("table", { number: table, part: block.index })}>{name}</a> : name} (
-      {bytes(block.bytes)}) from {block.cached ? "the block cache" : "the file"}, and compared{" "}
+      {admin && hasTable ? (
+        <a href={href("table", { number: table, part: block.index })}>{name}</a>
+      ) : (
+        name
+      )}{" "}
+      ({bytes(block.bytes)}) from {block.cached ? "the block cache" : "the file"}, and compared{" "}
       {integer(block.compared)} of its {entries(block.entries)}.
     </>
   );

@@ -9,8 +9,9 @@ import { Loaded } from "../../components/states";
 import { useSlice } from "../../hooks/use-pages";
 import { useQuery } from "../../hooks/use-query";
 import { amount, bytes, integer } from "../../lib/format";
+import { useSession } from "../../shell/session";
 import type { Coverage } from "../shards/shard-scope";
-import { linkTo, type Place } from "./place";
+import { HOTTEST, linkTo, type Place } from "./place";
 import { patternParameters } from "./search";
 import { addUsage, combineUsages, totalOf, type Usage } from "./usage";
 import { valueType } from "./value-type";
@@ -99,13 +100,13 @@ function Breakdown({ usage, place }: { usage: Usage; place: Place }) {
   );
 }
 
-function Subject({ place: { prefix, pattern, type }, coverage }: Props) {
-  const ofNode = coverage.elsewhere.length > 0;
-  if (prefix === "" && pattern === "" && type === "" && !ofNode)
+export function Subject({ place: { prefix, pattern, type }, coverage }: Props) {
+  const isPartial = coverage.missing.length > 0;
+  if (prefix === "" && pattern === "" && type === "" && !isPartial)
     return <>The whole database. Choose a key in the list to see its value.</>;
   return (
     <>
-      {ofNode ? "This node's" : "The"} {type !== "" && `${valueType(type).title} `}keys
+      {isPartial ? "The available" : "The"} {type !== "" && `${valueType(type).title} `}keys
       {prefix !== "" && (
         <>
           {" "}
@@ -139,6 +140,7 @@ export function UsageView({ place, coverage }: Props) {
     },
     mode === "counting" ? ({ next }) => (next === null ? null : COUNT_PAUSE_MS) : undefined,
   );
+  const hasFrequencies = useSession().mode !== "directory" && db !== "raw";
   const toggle = () => {
     setMode(mode === "counting" ? "stopped" : "counting");
     if (mode === "stopped") query.refresh();
@@ -149,11 +151,14 @@ export function UsageView({ place, coverage }: Props) {
       title="Sizes"
       subtitle={<Subject place={place} coverage={coverage} />}
       actions={
-        unfinished && (
-          <button class="button" onClick={toggle}>
-            {ACTIONS[mode]}
-          </button>
-        )
+        <>
+          {unfinished && (
+            <button class="button" onClick={toggle}>
+              {ACTIONS[mode]}
+            </button>
+          )}
+          {hasFrequencies && <a href={linkTo(place, { show: HOTTEST })}>Hottest keys</a>}
+        </>
       }
     >
       <Loaded query={query}>{(usage) => <Breakdown usage={usage} place={place} />}</Loaded>

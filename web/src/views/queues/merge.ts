@@ -3,7 +3,7 @@ import { byDatabase, mergePages } from "../../lib/merge";
 
 const BY_NAME = byDatabase(({ key }: Queue) => key);
 
-/** Merges the replies of the shards. The counters are the node's, and so the same in each. */
+/** Merges the replies of the shards. The counters are those of the first reply's node. */
 export function mergeQueues(replies: Queues[], limit: number): Queues {
   const pages = replies.map(({ queues, next }) => ({ items: queues, next }));
   const { items: queues, next } = mergePages(pages, limit, BY_NAME);

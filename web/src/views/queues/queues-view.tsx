@@ -1,5 +1,5 @@
 import { useRef } from "preact/hooks";
-import { getEach, type Sources } from "../../api/client";
+import { getEach } from "../../api/client";
 import type { Queues } from "../../api/types";
 import { EscapedText } from "../../components/escaped-text";
 import { Card, Facts, PageHeader } from "../../components/layout";
@@ -8,7 +8,7 @@ import { Empty, Loaded, Notice } from "../../components/states";
 import { usePagedQuery } from "../../hooks/use-pages";
 import { count, elapsed, integer } from "../../lib/format";
 import { useSession } from "../../shell/session";
-import { Elsewhere, useCoverage } from "../shards/shard-scope";
+import { type Coverage, MissingShards, useCoverage } from "../shards/shard-scope";
 import { mergeQueues } from "./merge";
 import { QueueTable } from "./queue-table";
 
@@ -104,7 +104,7 @@ function Options({ job_queues, hold_ms, trust_close }: NonNullable<Queues["optio
   );
 }
 
-function LiveQueues({ shards }: { shards: Sources }) {
+function LiveQueues({ coverage: { shards, local } }: { coverage: Coverage }) {
   const { reads_all } = useSession();
   const query = usePagedQuery(
     JSON.stringify(shards),
@@ -116,17 +116,21 @@ function LiveQueues({ shards }: { shards: Sources }) {
   const latest = useRef<Queues>();
   if (query.data || query.error) latest.current = query.data;
   const scope = `all databases${reads_all ? "" : " that you may read"}`;
+  const counter =
+    local.length < shards.length
+      ? "this node, or the leader of a shard that it lacks,"
+      : "this node";
   return (
     <>
       {latest.current && <Notices reply={latest.current} />}
       <Card
         title="Queue list"
-        subtitle={`The queues of ${scope}. “Returned here” counts the receipts that this node has returned since it started.`}
+        subtitle={`The queues of ${scope}. “Returned here” counts the receipts that ${counter} has returned since it started.`}
       >
         <Loaded query={query}>{(reply) => <QueueList reply={reply} />}</Loaded>
         <Pager paging={query.paging} />
       </Card>
-      {latest.current && <Counters counters={latest.current.counters} />}
+      {latest.current && local.length > 0 && <Counters counters={latest.current.counters} />}
       {latest.current?.options && <Options {...latest.current.options} />}
     </>
   );
@@ -140,13 +144,13 @@ export function QueuesView() {
         title="Queues"
         subtitle="A receipt keeps a popped job until its worker has it. Otherwise the job returns to its queue."
       />
-      <Elsewhere coverage={coverage} subject="queues" />
+      <MissingShards coverage={coverage} subject="queues" />
       {useSession().mode === "directory" ? (
         <Empty icon="inbox" title="A directory has no workers">
           Open the inspector of a running beachd to see its job queues.
         </Empty>
       ) : (
-        coverage.shards.length > 0 && <LiveQueues shards={coverage.shards} />
+        coverage.shards.length > 0 && <LiveQueues coverage={coverage} />
       )}
     </>
   );

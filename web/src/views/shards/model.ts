@@ -14,11 +14,24 @@ export function slotsOf(shard: Shard): string {
   return `${shard.first_slot}–${shard.last_slot}`;
 }
 
-/** Returns the shards whose data the node can show. */
+/** Returns the shards of which the node has a replica with data. */
 export function readableOn(sharding: Sharding, node: string): Shard[] {
   return leaves(sharding).filter((shard) =>
     shard.replicas.some((replica) => replica.node === node && replica.state === "live"),
   );
+}
+
+/** The cluster needs this version before a node can ask others for the shards that it lacks. */
+const RELAY_VERSION = 4;
+
+/** Returns the shards whose keys the node can show, beginning with those that it holds. */
+export function availableOn(sharding: Sharding, node: string, clusterVersion: number): Shard[] {
+  const local = readableOn(sharding, node);
+  if (clusterVersion < RELAY_VERSION) return local;
+  const relayed = leaves(sharding).filter(
+    (shard) => !local.includes(shard) && shard.replicas.some(({ state }) => state === "live"),
+  );
+  return [...local, ...relayed];
 }
 
 /** Returns the slot of a key in a hashed database, by the CRC-16 of its hash tag or of the key. */

@@ -1,17 +1,19 @@
-// Decides which shards a view reads. Keys, queues and indexes come from all replicas of the node,
-// and only the views of an engine's files let the user choose one.
+// Decides which shards a view reads. Keys, queues and indexes come from all shards, and the node
+// relays the requests for those that it lacks. Only the views of an engine's files let the user
+// choose a replica.
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useLayoutEffect } from "preact/hooks";
 import { shownShard, type Sources } from "../../api/client";
 import type { Cluster, Shard, Sharding } from "../../api/types";
 import { Empty, Loaded, Notice, Spinner } from "../../components/states";
+import { HasTables } from "../../components/table-link";
 import { useReply } from "../../hooks/use-query";
 import { useStore } from "../../hooks/use-store";
 import { href } from "../../lib/route";
 import { replaceRoute, route } from "../../shell/browser";
 import { useSession } from "../../shell/session";
 import { memberName } from "../cluster/member-card";
-import { leaves, readableOn, shardsOf, slotsOf } from "./model";
+import { availableOn, leaves, readableOn, shardsOf, slotsOf } from "./model";
 
 const POLL_MS = 2000;
 
@@ -36,14 +38,17 @@ export function WithShards({ children }: { children: ComponentChildren }) {
   return useSession().sharded ? <LiveShards>{children}</LiveShards> : <>{children}</>;
 }
 
-/** Divides the shards that have some data into those that this node holds, and the others. */
+/** Divides the shards that have some data into those that this node can show, and the others. */
 export interface Coverage {
+  /** Begins with the `local` shards. */
   shards: Sources;
+  /** The shards of which this node has a replica. */
+  local: Sources;
   /** Has one text for each other shard, which names the nodes that hold it. */
-  elsewhere: string[];
+  missing: string[];
 }
 
-const UNSHARDED: Coverage = { shards: [undefined], elsewhere: [] };
+const UNSHARDED: Coverage = { shards: [undefined], local: [undefined], missing: [] };
 
 /** Returns a function that finds the coverage of the shards that `select` returns. */
 function useCoverageOf(): (select: (sharding: Sharding) => Shard[]) => Coverage {
@@ -51,16 +56,21 @@ function useCoverageOf(): (select: (sharding: Sharding) => Shard[]) => Coverage 
   return (select) => {
     if (!status?.sharding) return UNSHARDED;
     const local = readableOn(status.sharding, status.node);
+    const available = availableOn(status.sharding, status.node, status.cluster_version);
     const selected = select(status.sharding);
+    const numbersOf = (shards: Shard[]) =>
+      shards.filter((shard) => selected.includes(shard)).map(({ number }) => number);
     const describe = ({ number, replicas }: Shard) => {
       const holders = status.members.filter(({ id }) =>
         replicas.some(({ node, state }) => node === id && state === "live"),
       );
-      return `Shard ${number} is on ${holders.map(memberName).join(", ") || "no live node"}.`;
+      if (holders.length === 0) return `Shard ${number} is on no live node.`;
+      return `Shard ${number} is on ${holders.map(memberName).join(", ")}. Open the inspector there, or finish the upgrade from release 0.5.0.`;
     };
     return {
-      shards: selected.filter((shard) => local.includes(shard)).map(({ number }) => number),
-      elsewhere: selected.filter((shard) => !local.includes(shard)).map(describe),
+      shards: numbersOf(available),
+      local: numbersOf(local),
+      missing: selected.filter((shard) => !available.includes(shard)).map(describe),
     };
   };
 }
@@ -81,13 +91,12 @@ export function useKeyCoverage(): (db: string, key?: string) => Coverage {
 }
 
 /** Says that a view is incomplete, if it is. `subject` is a plural, such as "keys". */
-export function Elsewhere({ coverage, subject }: { coverage: Coverage; subject: string }) {
-  const { elsewhere } = coverage;
-  if (elsewhere.length === 0) return null;
+export function MissingShards({ coverage, subject }: { coverage: Coverage; subject: string }) {
+  const { missing } = coverage;
+  if (missing.length === 0) return null;
   return (
-    <Notice tone="info" title={`This node lacks the ${subject} of some shards`}>
-      Open the inspector of a node that holds them. {elsewhere.slice(0, 4).join(" ")}{" "}
-      <a href={href("shards")}>See all shards.</a>
+    <Notice tone="info" title={`This node cannot show the ${subject} of some shards`}>
+      {missing.slice(0, 2).join(" ")} <a href={href("shards")}>See all shards.</a>
     </Notice>
   );
 }
@@ -108,11 +117,17 @@ function InShard({ shard, children }: { shard: number | undefined; children: Com
 
 /** Sends the requests of the children to the shard of a key. */
 export function KeyScope(props: { coverage: Coverage; children: ComponentChildren }) {
-  const { shards, elsewhere } = props.coverage;
-  if (shards.length > 0) return <InShard shard={shards[0]}>{props.children}</InShard>;
+  const { shards, local, missing } = props.coverage;
+  if (shards.length > 0) {
+    return (
+      <HasTables.Provider value={local.length > 0}>
+        <InShard shard={shards[0]}>{props.children}</InShard>
+      </HasTables.Provider>
+    );
+  }
   return (
-    <Empty icon="slots" title="This node has no replica of the key's shard">
-      {elsewhere.join(" ")} Open the inspector of a node that holds it.
+    <Empty icon="slots" title="This node cannot show the key's shard">
+      {missing.join(" ")}
     </Empty>
   );
 }
