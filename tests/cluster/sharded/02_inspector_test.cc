@@ -156,5 +156,16 @@ SHARDED_TEST(ShardInspectorTest, NoRequestIsRelayedDuringAnUpgrade) {
               testing::AllOf(StartsWith("503 "), HasSubstr("finish the upgrade")));
 }
 
+CLUSTER_TEST(ClusterOverviewTest, AWarningNamesAMemberByItsClientAddress) {
+  Form(3);
+  Crash(2);
+  WaitUntil("the overview names the silent member", [&] {
+    return InspectOnNode(*this, 0, "overview", {}).find("has been silent") != std::string::npos;
+  });
+  EXPECT_THAT(InspectOnNode(*this, 0, "overview", {}),
+              HasSubstr(fmt::format("(127.0.0.1:{}) has been silent", Port(2))));
+  Start(2);
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

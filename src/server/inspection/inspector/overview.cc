@@ -2,7 +2,9 @@
 // state of its archive.
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
@@ -11,6 +13,7 @@
 #include "base/strings.h"
 #include "file_views/json_page.h"
 #include "inspector/views.h"
+#include "reports/cluster_diagnosis.h"
 #include "reports/metric_export.h"
 #include "reports/node_stats.h"
 #include "service/service.h"
@@ -46,6 +49,24 @@ Problem ProblemOf(const std::string& message, bool is_error) {
   return {is_error, AsSentence(message.substr(0, end)), AsSentence(message.substr(end + 2))};
 }
 
+// The cluster's warnings name a member by its peer address. The page uses the client address.
+std::string WithClientAddresses(std::string message, const service::Service& running) {
+  if (running.cluster == nullptr) return message;
+  const std::shared_ptr<const cluster::ClusterStatus> status = running.cluster->status();
+  for (const cluster::MemberStatus& member : status->members) {
+    const cluster::Addresses& addresses = service::AddressesOf(member);
+    if (addresses.client.empty()) continue;
+    const auto name_with = [&member](std::string_view address) {
+      return fmt::format("{} ({})", cluster::IdText(member.member.id),
+                         service::EscapePeerText(address));
+    };
+    const std::string from = name_with(addresses.peer), to = name_with(addresses.client);
+    for (std::size_t at = 0; (at = message.find(from, at)) != std::string::npos; at += to.size())
+      message.replace(at, from.size(), to);
+  }
+  return message;
+}
+
 void AddServerProblems(const service::Service& running, const Stats& stats,
                        std::vector<Problem>& problems) {
   const service::Shard& shard = running.shard();
@@ -54,8 +75,10 @@ void AddServerProblems(const service::Service& running, const Stats& stats,
                          return !each->health.writes_work();
                        });
   const bool is_ready = running.is_sharded() ? running.ready() : shard.log.ready();
-  for (const std::string& message : service::MessagesOf(running, stats))
-    problems.push_back(ProblemOf(message, problems.empty() && (failing || !is_ready)));
+  for (const std::string& message : service::MessagesOf(running, stats)) {
+    problems.push_back(ProblemOf(WithClientAddresses(message, running),
+                                 problems.empty() && (failing || !is_ready)));
+  }
   if (is_ready || !problems.empty()) return;
   problems.push_back({false, "This node is not ready for clients yet.",
                       "Wait until it has caught up with the leader."});
