@@ -74,7 +74,7 @@ def run_trial(arguments: argparse.Namespace, scenario: str, system: str, seed: i
     try:
         with trial.running:
             SCENARIOS[scenario].run(trial)
-        if system != "valkey":
+        if system != "valkey" and trial.counts:
             check_counts(trial)
     except (BenchError, OSError) as error:
         progress(f"job-queue-failover: {scenario} failed on {TITLES[system]}: {error}")

@@ -31,7 +31,10 @@ class JobQueue:
         self.allow(0)
         self._start_client("produce")
         for _ in range(workers):
-            self._start_client("work")
+            self.add_worker()
+
+    def add_worker(self) -> None:
+        self._start_client("work")
 
     def stop(self) -> None:
         for client in self.clients:

@@ -11,6 +11,7 @@ from harness.processes import BenchError, Node
 from harness.report import progress
 from harness.resp import Client, ReplyError, expect
 from harness.systems import NODES, BeachDb, Standalone, call
+from inspection import inspector
 from job_counts import TWICE, total_of
 from namespaces import run_tool
 from sentinel_clusters import ValkeyWithSentinel
@@ -216,4 +217,5 @@ SCENARIOS = {
     "no-shard-leader": Scenario(no_shard_leader),
     "full-disk": Scenario(full_disk, ("beachdb", "standalone")),
     "nearly-full-disk": Scenario(nearly_full_disk, ("beachdb", "standalone")),
+    "inspector": Scenario(inspector, ("beachdb", "standalone")),
 }

@@ -55,7 +55,7 @@ class Trial:
         """Starts four nodes, so that each shard has a node to move to. Database 0 stays whole."""
         # Each split adds a replica, and a node needs 32 MiB for each one.
         options = ["--memory", "1gb", *self.beachd_options]
-        cluster = self.start(ShardedWithSentinel(self.program, self.directory, options))
+        cluster = self.start(ShardedWithSentinel(self.program, self.directory, options).with_http())
         cluster.shard(hashed_database=1)
         cluster.grow_to(4)
         cluster.operate("balance", "off")

@@ -59,7 +59,7 @@ def run_drill(arguments: argparse.Namespace, directory: Path, table: Table) -> N
         os.environ.update(BEACH_ARCHIVE_KEY_FILE=str(key_file), TMPDIR=str(directory))
         archive = Archive(BEACH, bucket.url("drill"), bucket, direct=False)
         options = ["--archive", archive.url, "--archive-key-file", str(key_file), *arguments.beachd_options]
-        cluster = running.enter_context(ShardedBeachDb(BEACHD, directory, options))
+        cluster = running.enter_context(ShardedBeachDb(BEACHD, directory, options).with_http())
         load = CounterRing(cluster.nodes[1].port)
         running.callback(load.stop)
         accident = Accident(arguments.keys, arguments.spoiled, arguments.conflicts, arguments.seed)

@@ -1,15 +1,17 @@
 """Implements the steps of the drill. Each returns one line for the table, or raises BenchError."""
 
+import os
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from typing import Any
 
 from counter_ring import COUNTERS, CounterRing, stored_increments
 from harness.archive_tool import TIMEOUT_SECONDS, Archive, now_ms
-from harness.processes import BenchError, NotReadyError, await_result
+from harness.inspector import inspect
+from harness.processes import BenchError, Node, NotReadyError, await_result, run_program
 from harness.resp import Client, expect
 from harness.sharded_cluster import ShardedBeachDb
 from stored_keys import check_values, write_keys
@@ -65,6 +67,7 @@ class UndoDrill:
             "find": self._find,
             "dry run": self._dry_run,
             "one key": self._recover_one,
+            "inspector": self._recover_with_inspector,
             "undo": self._undo,
             "check": self._check,
         }
@@ -152,10 +155,43 @@ class UndoDrill:
             f"the goal of {_mib(goal)}. All shards have {_mib(all_bases)} and {_mib(all_segments)}."
         )
 
+    def _recover_with_inspector(self) -> str:
+        """Brings back another deleted key with the command that the inspector's tab History shows."""
+        key = next(key for key in self._accident.deleted if key not in (self._single, *self._accident.conflicts))
+        last = self._archive.run("history", key.name)["writes"][-1]
+        begin = time.monotonic()
+        for node in self._cluster.nodes:
+            reply = self._history_on(node, key)
+            shown = [(write["action"], write["position"]) for write in reply["writes"][:1]]
+            expect(f"the last write of {key.name} on {node.directory.name}", shown, [("deleted", last["position"])])
+        seconds = (time.monotonic() - begin) / len(self._cluster.nodes)
+        command = reply["writes"][0]["command"] + " --yes"
+        path = f"{Path(self._cluster.beach).resolve().parent}:{os.environ['PATH']}"
+        done = run_program(["sh", "-c", command], TIMEOUT_SECONDS, {**os.environ, "PATH": path})
+        if done.returncode != 0:
+            raise BenchError(f"{command} exited with code {done.returncode}: {done.stderr}{done.stdout}")
+        self._expected[key] = self._good[key]
+        self._check_typed_keys()
+        return (
+            f"Each node showed the deletion of a key after {seconds:.1f} s on average. The last one downloaded "
+            f"{_mib(reply['downloaded_bytes'])}, and its command brought the key back."
+        )
+
+    def _history_on(self, node: Node, key: Key) -> dict[str, Any]:
+        def check() -> dict[str, Any]:
+            reply = inspect(self._cluster.http_ports[node], "archive", db=0, key=key.name)
+            if reply["state"] == "failed":
+                raise BenchError(f"the inspector cannot read the archive: {reply['problem']}")
+            if reply["state"] != "done":
+                raise NotReadyError(f"the inspector is still {reply['state']}")
+            return reply
+
+        return await_result(check, self._cluster.nodes, TIMEOUT_SECONDS, pause=0.1)
+
     def _undo(self) -> str:
         self._load.take_longest_pause()
         before = self._load.acknowledged
-        cost = self._recover_all("--yes", already_recovered=1)
+        cost = self._recover_all("--yes", already_recovered=2)
         writes, pause = self._load.acknowledged - before, self._load.take_longest_pause()
         self._expected = self._good | {key: self._expected[key] for key in self._accident.conflicts}
         return (

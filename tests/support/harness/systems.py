@@ -108,6 +108,13 @@ class BeachDb(Cluster):
         super().__init__(program, directory)
         self._options = options
         self._peer_addresses: list[str] = []
+        self._has_http = False
+        self.http_ports: dict[Node, int] = {}
+
+    def with_http(self) -> Self:
+        """Gives each node that starts from now on an HTTP port, which `http_ports` lists."""
+        self._has_http = True
+        return self
 
     def add_node(self) -> Node:
         """Starts a node that joins the cluster, or that creates it if the node is the first."""
@@ -124,8 +131,12 @@ class BeachDb(Cluster):
 
     def _start_beachd(self, *options: str) -> Node:
         port = free_port()
-        listeners = ["--bind", HOST, "--port", str(port), "--http-port", "off"]
-        return self._start_node(port, "--dir", [*listeners, *options, *self._options])
+        http_port = free_port() if self._has_http else None
+        listeners = ["--bind", HOST, "--port", str(port), "--http-port", str(http_port or "off")]
+        node = self._start_node(port, "--dir", [*listeners, *options, *self._options])
+        if http_port:
+            self.http_ports[node] = http_port
+        return node
 
     def _start_nodes(self) -> None:
         for _ in range(NODES):
