@@ -2,6 +2,8 @@
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "rdb/writer.h"
 #include "rdb_keys/stored_libraries.h"
 #include "tests/server/simulated/scenario.h"
@@ -72,11 +74,83 @@ SIM_TEST(FunctionsTest, AnUndoneTransactionLeavesTheLibrariesAsTheyWere) {
 
 SIM_TEST(FunctionsTest, ACallThatRunsAgainSeesNoStateOfItsFirstRun) {
   Ask(Load("a", "f",
-           "calls = calls + 1 if calls == 1 then redis.call('INCR', 'n') end "
+           "calls = calls + 1 redis.call('SET', 'n', calls) "
            "return redis.call('GET', 'cold')"));
   Ask("SET cold 7\nBEACH.FLUSH");
   CutPower();
   EXPECT_EQ(Ask("FCALL f 0\nGET n\nFCALL f 0\nGET n"), R"("7", "1", "7", "2")");
+}
+
+// The ways in which a function can change the variables of its library.
+constexpr const char* kChanges[] = {
+    "n = n + 1",
+    "t[#t + 1] = 'x'",
+    "t.inner.deep = (t.inner.deep or 0) + 1",
+    "t.inner.gone = nil",
+    "t.inner = {deep = -n}",
+    "setmetatable(t, {__index = {hidden = n}})",
+    "rawset(t, t, n)",
+    "table.sort(t.order, function(a, b) return a > b end)",
+    "local own = 0 next_id = function() own = own + 1 return own end",
+    "t.id = next_id()",
+    "words = string.gmatch('a b c', '%a')",
+    "t.word = words()"};
+
+std::string LoadChanges() {
+  std::string text =
+      "#!lua name=v\\nlocal n, nan, next_id, words = 0, 0/0 "
+      "local t = {inner = {gone = 1}, order = {1, 2, 3}} "
+      "local function show() return cjson.encode({n, #t, t.inner.deep or 0, t.inner.gone or 0, "
+      "t.hidden or 0, t[t] or 0, t.order, t.id or 0, t.word or 0, nan ~= nan}) end "
+      "redis.register_function('show', show) ";
+  for (std::size_t i = 0; i < std::size(kChanges); ++i) {
+    text += fmt::format(
+        "redis.register_function('c{}', function(keys, args) {} while args[1] do end end) ", i,
+        kChanges[i]);
+  }
+  return "FUNCTION LOAD REPLACE \"" + text + "\"";
+}
+
+SIM_TEST(FunctionsTest, VariablesKeepEveryChangeExceptThoseOfAnUndoneCall) {
+  ASSERT_EQ(Ask(LoadChanges() + "\nCONFIG SET script-time 5ms"), R"("v", OK)");
+  const std::string first = Ask("FCALL show 0");
+  for (std::size_t i = 0; i < std::size(kChanges); ++i) {
+    SCOPED_TRACE(kChanges[i]);
+    const std::string before = Ask("FCALL show 0"), call = fmt::format("FCALL c{} 0", i);
+    EXPECT_THAT(Ask(call + " forever"), HasSubstr("(script-time)"));
+    EXPECT_THAT(Ask("MULTI\n" + call + "\n" + call + "\nFCALL c0 0 forever\nEXEC"),
+                HasSubstr("(script-time)"));
+    EXPECT_THAT(Ask("MULTI\nFUNCTION FLUSH\nEVAL 'while true do end' 0\nEXEC"),
+                HasSubstr("(script-time)"));
+    EXPECT_EQ(Ask("SCRIPT FLUSH\nFCALL show 0"), "OK, " + before);
+    EXPECT_EQ(Ask(call), "nil");
+  }
+  EXPECT_THAT(Ask("FCALL show 0"),
+              testing::ContainsRegex(R"(\[1,1,-1,0,1,1,\[3,2,1],1,.?"a.?",true])"));
+  EXPECT_EQ(Ask(LoadChanges() + "\nFCALL show 0"), R"("v", )" + first);
+}
+
+SIM_TEST(FunctionsTest, VariablesSurviveAnErrorAndALackOfMemoryButHaveLimits) {
+  Ask(Load("a", "f",
+           "if args[1] == 'large' then calls = string.rep('x', 5e6) return end "
+           "if args[1] == 'coroutine' then calls = coroutine.wrap(function() end) return end "
+           "calls = calls + 1 if args[1] == 'memory' then string.rep('x', 1e9) end "
+           "if args[1] == 'error' then error('no') end return calls"));
+  EXPECT_EQ(Ask("FCALL f 0\nFCALL f 0"), "1, 2");
+  EXPECT_THAT(Ask("FCALL f 0 error"), StartsWith("-ERR user_function:2: no"));
+  EXPECT_THAT(Ask("FCALL f 0 memory"), HasSubstr("(script-memory)"));
+  EXPECT_THAT(Ask("FCALL f 0 large"), HasSubstr("more than 4 MiB in the variables"));
+  EXPECT_THAT(Ask("FCALL f 0 coroutine"), HasSubstr("a coroutine in a variable"));
+  EXPECT_EQ(Ask("FCALL f 0"), "4") << "only an error of the function itself keeps its changes";
+  CutPower();
+  EXPECT_EQ(Ask("FCALL f 0"), "1");
+}
+
+SIM_TEST(FunctionsTest, TheVariablesOfADeletedLibraryGiveTheirMemoryBack) {
+  Ask(Load("a", "f", "calls = string.rep('x', 3e6)") + "\nFCALL f 0");
+  EXPECT_GT(service().script_bytes, 3'000'000u);
+  Ask("FUNCTION DELETE a");
+  EXPECT_LT(service().script_bytes, 100'000u);
 }
 
 SIM_TEST(FunctionsTest, RestoreAppliesItsPolicyToAllLibrariesOrToNone) {

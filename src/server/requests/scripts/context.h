@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <lua.hpp>
@@ -60,8 +61,8 @@ class Context {
   bool NeedsCollection() const { return bytes_ > collect_at_; }
   // Stops the run if it still exceeds its memory limit.
   void NoteCollection();
-  // Returns whether an allocation has ever failed. The state is then not used for another run.
-  bool has_refused() const { return has_refused_; }
+  // Returns whether an allocation has failed since the previous call.
+  bool TakeRefusal() { return std::exchange(has_refused_, false); }
 
   BlockPool blocks;
   Host* host = nullptr;  // null between runs

@@ -12,6 +12,7 @@
 #include "scripts/libraries.h"
 #include "scripts/registration.h"
 #include "scripts/sandbox.h"
+#include "scripts/variables.h"
 
 namespace beachdb::scripts {
 namespace {
@@ -131,7 +132,62 @@ std::string PopErrorText(lua_State* lua) {
   return text;
 }
 
+// A library is a Lua array with these two tables, which map the names of its functions to their
+// callbacks, and to the records of their variables that are still current.
+enum LibraryField : std::uint8_t { kCallbacks = 1, kRecords };
+
+// Pushes the value for `name` in a table of the library at the index `library` of the stack.
+void PushOfFunction(lua_State* lua, int library, LibraryField field, std::string_view name) {
+  lua_rawgeti(lua, library, field);
+  PushString(lua, name);
+  lua_rawget(lua, -2);
+  lua_remove(lua, -2);
+}
+
+// Pushes a new record of a function's variables, and keeps it in the library.
+RecordSummary PushNewRecord(lua_State* lua, int library, std::string_view name) {
+  PushOfFunction(lua, library, kCallbacks, name);
+  const RecordSummary summary = RecordVariables(lua);
+  lua_rawgeti(lua, library, kRecords);
+  PushString(lua, name);
+  lua_pushvalue(lua, -3);
+  lua_rawset(lua, -3);
+  lua_pop(lua, 1);
+  return summary;
+}
+
+void ForgetRecords(lua_State* lua, int library) {
+  lua_newtable(lua);
+  lua_rawseti(lua, library, kRecords);
+}
+
+// Records the variables that a function has changed, and returns their size. Stops the run if they
+// cannot be kept.
+std::size_t KeepChangedVariables(lua_State* lua, int library, std::string_view name) {
+  ForgetRecords(lua, library);
+  const RecordSummary summary = PushNewRecord(lua, library, name);
+  if (summary.has_coroutine) RaiseLimit(lua, "left a coroutine in a variable of its library");
+  static_assert(kVariableBytesMax == 4u << 20);
+  if (summary.bytes > kVariableBytesMax)
+    RaiseLimit(lua, "left more than 4 MiB in the variables of its library instead of in keys");
+  return summary.bytes;
+}
+
 }  // namespace
+
+Reference::~Reference() { luaL_unref(interpreter->lua_, LUA_REGISTRYINDEX, index); }
+
+void EarlierVariables::Restore() const {
+  lua_State* const lua = library->interpreter->lua_;
+  // No run is in progress, so no limit applies.
+  const bool restored = RunProtected(lua, [&] {
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, library->index);
+    ForgetRecords(lua, lua_gettop(lua));
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, record->index);
+    RestoreVariables(lua);
+  });
+  CHECK(restored);
+}
 
 Interpreter::Interpreter(std::string_view redis_version)
     : context_(std::make_unique<Context>()), lua_(lua_newstate(Context::Allocate, context_.get())) {
@@ -163,11 +219,6 @@ const Script* Interpreter::Find(const Digest& digest) const {
   return found != scripts_.end() ? &found->second : nullptr;
 }
 
-const Library* Interpreter::FindLibrary(const Digest& digest) const {
-  const auto found = libraries_.find(digest);
-  return found != libraries_.end() ? &found->second : nullptr;
-}
-
 Status Interpreter::Load(std::string_view code, const char* chunk_name, std::string_view prefix,
                          const Invocation& invocation, const std::function<void(int)>& keep) {
   context_->Begin(invocation.host, invocation.memory_max);
@@ -193,14 +244,6 @@ Result<const Script*> Interpreter::Compile(const Digest& digest, std::string_vie
   RETURN_IF_ERROR(
       Load(source.code, kScriptChunk, "Error compiling script (new function): ", invocation, keep));
   return Find(digest);
-}
-
-Result<const Library*> Interpreter::CompileLibrary(const Digest& digest, std::string_view code,
-                                                   const Invocation& invocation) {
-  CHECK(code.starts_with('\n'));  // Lua then cannot take the code for bytecode.
-  const auto keep = [&](int top_level) { libraries_[digest] = {top_level}; };
-  RETURN_IF_ERROR(Load(code, kLibraryChunk, "Error compiling function: ", invocation, keep));
-  return FindLibrary(digest);
 }
 
 template <typename Body>
@@ -232,69 +275,95 @@ Result<Outcome> Interpreter::Run(const Script& script, const Invocation& invocat
   return outcome;
 }
 
-bool Interpreter::RunTopLevel(const Library& library, Registration& registration) {
-  TakeCallback(lua_);  // An earlier top level may have failed after it had left one.
-  lua_pop(lua_, 1);
-  lua_rawgeti(lua_, LUA_REGISTRYINDEX, library.top_level);
-  context_->registration = &registration;
-  ShowGlobals(lua_, top_level_globals_);
-  const bool returned = lua_pcall(lua_, 0, 0, -2) == 0;
-  ShowGlobals(lua_, globals_);
-  context_->registration = nullptr;
-  RaiseIfStopped(lua_);
-  if (returned) TakeCallback(lua_);
-  return returned;
-}
+Result<Library> Interpreter::LoadLibrary(std::string_view code, const Invocation& invocation,
+                                         Functions* functions) {
+  CHECK(code.starts_with('\n'));  // Lua then cannot take the code for bytecode.
+  int index = LUA_NOREF;
+  const Status compiled = Load(code, kLibraryChunk, "Error compiling function: ", invocation,
+                               [&](int chunk) { index = chunk; });
+  auto library = std::make_shared<const Reference>(shared_from_this(), index);
+  RETURN_IF_ERROR(compiled);
 
-Result<Functions> Interpreter::ListFunctions(const Library& library, const Invocation& invocation) {
-  Functions functions;
-  Registration registration{.all = &functions};
+  Registration registration{.all = functions};
   std::string failure;
   RETURN_IF_ERROR(RunLimited(invocation, [&] {
     lua_pushcclosure(lua_, NoteErrorLine, 0);
-    if (RunTopLevel(library, registration)) return;
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, index);
+    lua_createtable(lua_, kRecords, 0);
+    ForgetRecords(lua_, lua_gettop(lua_));
+    lua_newtable(lua_);
+    lua_pushvalue(lua_, -1);
+    SetCallbackTable(lua_);
+    lua_rawseti(lua_, -2, kCallbacks);
+    lua_rawseti(lua_, LUA_REGISTRYINDEX, index);  // The library replaces its compiled code.
+    context_->registration = &registration;
+    ShowGlobals(lua_, top_level_globals_);
+    const bool returned = lua_pcall(lua_, 0, 0, -2) == 0;
+    ShowGlobals(lua_, globals_);
+    context_->registration = nullptr;
+    lua_pushnil(lua_);
+    SetCallbackTable(lua_);
+    RaiseIfStopped(lua_);
+    if (returned) return;
     const RaisedError error = DescribeError(lua_);
     failure.append("Error registering functions: ").append(error.prefix).append(error.text);
   }));
-  if (failure.empty()) return functions;
+  if (failure.empty()) return library;
   return Error(Code::kInvalidArgument, failure);
 }
 
 Result<Outcome> Interpreter::Call(const Library& library, std::string_view name,
-                                  const Invocation& invocation, protocol::Reply& reply) {
-  Registration registration{.wanted = name};
+                                  const Invocation& invocation, protocol::Reply& reply,
+                                  EarlierVariables& earlier) {
   Outcome outcome = Outcome::kErrorReply;
-  RETURN_IF_ERROR(RunLimited(invocation, [&] {
-    RemoveKeysAndArguments(lua_, globals_);
+  int record = LUA_NOREF;
+  std::size_t variable_bytes = 0;
+  bool is_unchanged = false;
+  const Status ran = RunLimited(invocation, [&] {
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, library->index);
+    const int own = lua_gettop(lua_);
+    PushOfFunction(lua_, own, kRecords, name);
+    if (lua_isnil(lua_, -1)) PushNewRecord(lua_, own, name);
+    record = luaL_ref(lua_, LUA_REGISTRYINDEX);
     lua_pushcclosure(lua_, NoteErrorLine, 0);
-    bool returned = RunTopLevel(library, registration);
-    if (returned) {
-      PushStrings(lua_, invocation.keys);
-      PushStrings(lua_, invocation.args);
-      returned = lua_pcall(lua_, 2, 1, -4) == 0;
-    }
+    PushOfFunction(lua_, own, kCallbacks, name);
+    PushStrings(lua_, invocation.keys);
+    PushStrings(lua_, invocation.args);
+    const bool returned = lua_pcall(lua_, 2, 1, -4) == 0;
     outcome = WriteResult(lua_, returned, name, kLibraryChunk, reply);
-  }));
+    lua_settop(lua_, own);
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, record);
+    is_unchanged = MatchesRecord(lua_);
+    if (!is_unchanged) variable_bytes = KeepChangedVariables(lua_, own, name);
+  });
+  earlier = {};
+  if (is_unchanged || record == LUA_NOREF) {
+    luaL_unref(lua_, LUA_REGISTRYINDEX, record);
+  } else {
+    earlier = {library, std::make_shared<const Reference>(shared_from_this(), record),
+               variable_bytes};
+    if (!ran.ok()) std::exchange(earlier, {}).Restore();
+  }
+  RETURN_IF_ERROR(ran);
   return outcome;
 }
 
 std::size_t Interpreter::bytes() const {
   constexpr std::size_t kCacheEntryBytes = 128;
-  return context_->bytes() + context_->blocks.spare_bytes() +
-         (scripts_.size() + libraries_.size()) * kCacheEntryBytes;
+  return context_->bytes() + context_->blocks.spare_bytes() + scripts_.size() * kCacheEntryBytes;
 }
 
 bool Interpreter::Trim(std::size_t bytes_max) {
-  if (context_->has_refused()) return false;
+  const bool has_refused = context_->TakeRefusal();
   if (bytes() > bytes_max) context_->blocks.ReleaseSpareBlocks();
-  if (bytes() <= bytes_max) return true;
+  if (bytes() <= bytes_max) return !has_refused;
   const bool collected = RunProtected(lua_, [&] {
     RemoveKeysAndArguments(lua_, globals_);
     lua_gc(lua_, LUA_GCCOLLECT, 0);
   });
   context_->blocks.ReleaseSpareBlocks();
   // The collector lets the memory double between its cycles.
-  return collected && bytes() <= bytes_max / 2;
+  return collected && !has_refused && bytes() <= bytes_max / 2;
 }
 
 }  // namespace beachdb::scripts

@@ -16,7 +16,7 @@
 namespace beachdb::scripts {
 namespace {
 
-constexpr const char* kCallbackRegistryKey = "callback";
+constexpr const char* kCallbackRegistryKey = "callbacks";
 
 // The places of the arguments of register_function on the stack, in both of its forms.
 enum RegisterArgument : std::uint8_t { kNameArgument = 1, kCallback, kDescription, kFlags };
@@ -127,16 +127,15 @@ int RegisterFunction(lua_State* lua) {
   if (registration == nullptr)
     RefuseRegistration(lua, "server.register_function can only be called on FUNCTION LOAD command");
   lua_gettop(lua) == 1 ? SpreadNamedArguments(lua) : CheckPositionalArguments(lua);
-  if (registration->all != nullptr) {
-    DescribeFunction(lua, *registration);
-  } else if (StringAt(lua, kNameArgument) == registration->wanted) {
-    lua_pushvalue(lua, kCallback);
-    lua_setfield(lua, LUA_REGISTRYINDEX, kCallbackRegistryKey);
-  }
+  if (registration->all != nullptr) DescribeFunction(lua, *registration);
+  lua_getfield(lua, LUA_REGISTRYINDEX, kCallbackRegistryKey);
+  PushString(lua, StringAt(lua, kNameArgument));
+  lua_pushvalue(lua, kCallback);
+  lua_rawset(lua, -3);
   return 0;
 }
 
-// Wraps redis.log, so that the top level does not log again before each call.
+// Wraps redis.log, so that the top level logs only when its library is stored.
 int LogUnlessRepeated(lua_State* lua) {
   const Registration* const registration = ContextOf(lua).registration;
   return registration != nullptr && registration->all == nullptr ? 0 : CallWrapped(lua);
@@ -164,9 +163,7 @@ void PushTopLevelGlobals(lua_State* lua) {
   RefuseMissingFields(lua);
 }
 
-void TakeCallback(lua_State* lua) {
-  lua_getfield(lua, LUA_REGISTRYINDEX, kCallbackRegistryKey);
-  lua_pushnil(lua);
+void SetCallbackTable(lua_State* lua) {
   lua_setfield(lua, LUA_REGISTRYINDEX, kCallbackRegistryKey);
 }
 

@@ -9,14 +9,6 @@ namespace {
 // The metatable of a proxy has the address of the Context at this index. A script cannot forge it.
 constexpr int kProxyTagIndex = 1;
 
-bool IsProxy(lua_State* lua, int index) {
-  if (lua_getmetatable(lua, index) == 0) return false;
-  lua_rawgeti(lua, -1, kProxyTagIndex);
-  const bool is_proxy = lua_touserdata(lua, -1) == &ContextOf(lua);
-  lua_pop(lua, 2);
-  return is_proxy;
-}
-
 int RefuseWrite(lua_State* lua) { Raise(lua, "Attempt to modify a readonly table"); }
 
 int RefuseMissingGlobal(lua_State* lua) {
@@ -73,6 +65,14 @@ void ProtectStringMetatable(lua_State* lua) {
 }
 
 }  // namespace
+
+bool IsProxy(lua_State* lua, int index) {
+  if (lua_getmetatable(lua, index) == 0) return false;
+  lua_rawgeti(lua, -1, kProxyTagIndex);
+  const bool is_proxy = lua_touserdata(lua, -1) == &ContextOf(lua);
+  lua_pop(lua, 2);
+  return is_proxy;
+}
 
 void MakeProxy(lua_State* lua) {
   lua_newtable(lua);

@@ -15,6 +15,7 @@ void ProtectGlobals(lua_State* lua);
 // Makes scripts see another table of global variables, given its reference in Lua's registry. It
 // allocates nothing, so it cannot fail.
 void ShowGlobals(lua_State* lua, int reference);
+bool IsProxy(lua_State* lua, int index);
 // Replaces the table on top of the stack with a proxy for it.
 void MakeProxy(lua_State* lua);
 // Makes it an error to read a missing field of the table on top of the stack.

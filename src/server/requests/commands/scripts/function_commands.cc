@@ -30,22 +30,36 @@
 namespace beachdb::service {
 namespace {
 
-Result<const scripts::Library*> CompileLibraryText(Call& call, ScriptCall& lua,
-                                                   std::string_view text) {
+LoadedLibraries& LoadedLibrariesOf(Call& call) {
+  return ScriptRuntime::Of(call.shard()).libraries();
+}
+
+Result<scripts::Library> LoadLibraryText(Call& call, ScriptCall& lua, std::string_view text,
+                                         scripts::Functions* functions) {
   RETURN_IF_ERROR(scripts::CheckSourceSize(text));
   RETURN_IF_ERROR(call.Spend(text.size()));
-  const scripts::Digest digest = scripts::Digest::Of(text);
-  if (const scripts::Library* library = lua.interpreter().FindLibrary(digest)) return library;
   ASSIGN_OR_RETURN(const rdb_keys::LibraryText parts, rdb_keys::ParseLibraryText(text));
-  return lua.interpreter().CompileLibrary(digest, parts.code, lua.limits());
+  return lua.interpreter().LoadLibrary(parts.code, lua.limits(), functions);
 }
 
 Result<scripts::Functions> FunctionsOfText(Call& call, std::string_view text) {
-  ScriptCall lua(call);
-  ASSIGN_OR_RETURN(const scripts::Library* const library, CompileLibraryText(call, lua, text));
-  Result<scripts::Functions> functions = lua.interpreter().ListFunctions(*library, lua.limits());
-  if (functions.ok() && functions->empty()) return InvalidArgument("No functions registered");
+  ScriptCall lua(call, ScriptCall::Kind::kFunction);
+  scripts::Functions functions;
+  RETURN_IF_ERROR(LoadLibraryText(call, lua, text, &functions));
+  if (functions.empty()) return InvalidArgument("No functions registered");
   return functions;
+}
+
+// Forgets the variables of one library, or of all without a name.
+void ForgetLibraries(Call& call, std::optional<std::string_view> name) {
+  LoadedLibrariesOf(call).Forget(call, name);
+  call.AfterCommit([runtime = call.shard().scripts] { runtime->DropUnusedLibraries(); });
+}
+
+// Works like DeleteLibrary, and also forgets the library's variables.
+Result<bool> RemoveLibrary(Call& call, std::string_view name) {
+  ForgetLibraries(call, name);
+  return DeleteLibrary(call, name);
 }
 
 Result<bool> CompleteFunctionIndex(Call& call) {
@@ -76,7 +90,7 @@ Status FunctionLoad(Call& call) {
   if (stored && call.args.size() == 3 && !(MayRepeatChange(call) && stored == call.args.back()))
     return InvalidArgument(fmt::format("Library '{}' already exists", parts.name));
   RETURN_IF_ERROR(NoteSharedChange(call));
-  RETURN_IF_ERROR(DeleteLibrary(call, parts.name));
+  RETURN_IF_ERROR(RemoveLibrary(call, parts.name));
   RETURN_IF_ERROR(CompleteFunctionIndex(call));
   RETURN_IF_ERROR(InstallLibrary(call, parts.name, call.args.back()));
   RETURN_IF_ERROR(CheckSharedStateSize(call));
@@ -84,7 +98,7 @@ Status FunctionLoad(Call& call) {
 }
 
 Status FunctionDelete(Call& call) {
-  ASSIGN_OR_RETURN(const bool existed, DeleteLibrary(call, call.args[2]));
+  ASSIGN_OR_RETURN(const bool existed, RemoveLibrary(call, call.args[2]));
   if (existed) RETURN_IF_ERROR(NoteSharedChange(call));
   return existed || MayRepeatChange(call) ? call.ReplyOk() : InvalidArgument("Library not found");
 }
@@ -95,6 +109,7 @@ Status FlushLibraries(Call& call) {
   if (!has_libraries) return OkStatus();
   RETURN_IF_ERROR(CheckAdminSubcommand(call.user(), FunctionSpecOf(call), call.args[1]));
   RETURN_IF_ERROR(NoteSharedChange(call));
+  ForgetLibraries(call, std::nullopt);
   return DeleteAllLibraries(call);
 }
 
@@ -140,7 +155,7 @@ Status FunctionRestore(Call& call) {
   } else if (call.Is(3, "replace")) {
     // All old libraries go first, because a function may have moved to another library.
     RETURN_IF_ERROR(VisitPayload(call, [&](std::string_view name, std::string_view) -> Status {
-      RETURN_IF_ERROR(DeleteLibrary(call, name));
+      RETURN_IF_ERROR(RemoveLibrary(call, name));
       return OkStatus();
     }));
   } else if (call.args.size() == 4 && !call.Is(3, "append")) {
@@ -247,17 +262,23 @@ Status CallFunction(Call& call) {
   const std::optional<std::int64_t> key_count = protocol::ParseInteger(call.args[2]);
   if (!key_count) return InvalidArgument("Bad number of keys provided");
   RETURN_IF_ERROR(CheckKeyCount(call, *key_count));
-  ScriptCall lua(call);
+  ScriptCall lua(call, ScriptCall::Kind::kFunction);
   const bool only_reads = (function.flags & scripts::kNoWritesFlag) != 0;
   ASSIGN_OR_RETURN(
       const scripts::Invocation invocation,
       lua.Prepare(only_reads ? scripts::Writes::kNo : scripts::Writes::kYes, *key_count));
-  const scripts::Library* library = lua.interpreter().FindLibrary(function.digest);
+  LoadedLibraries& libraries = LoadedLibrariesOf(call);
+  scripts::Library library = libraries.Find(function.library, function.digest);
   if (library == nullptr) {
     ASSIGN_OR_RETURN(const auto text, ReadLibraryText(call, function.library));
-    ASSIGN_OR_RETURN(library, CompileLibraryText(call, lua, text.value_or("")));
+    ASSIGN_OR_RETURN(library, LoadLibraryText(call, lua, text.value_or(""), nullptr));
+    libraries.Add(function.library, function.digest, library);
   }
-  return lua.Finish(lua.interpreter().Call(*library, function.name, invocation, call.reply));
+  scripts::EarlierVariables earlier;
+  const Result<scripts::Outcome> outcome =
+      lua.interpreter().Call(library, function.name, invocation, call.reply, earlier);
+  RETURN_IF_ERROR(libraries.KeepVariables(call, earlier));
+  return lua.Finish(outcome);
 }
 
 Status RunFunctionCommand(Call& call) {
@@ -287,7 +308,7 @@ std::span<const CommandRow> FunctionCommands() {
   constexpr KeySpec kKeys{3, KeySpec::kCounted};
   constexpr const char* kByName = "function numkeys [key ...] [arg ...]";
   constexpr const char* kFunctionCost =
-      "The cost of the library's top level and of the function, within script-time";
+      "The cost of the function and of the variables that it reaches, within script-time";
   static constexpr CommandRow kCommands[] = {
       {{.name = "fcall",
         .arity = -3,

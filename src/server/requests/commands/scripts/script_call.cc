@@ -33,17 +33,18 @@ Error WrongArityInScript() {
 
 }  // namespace
 
-ScriptCall::ScriptCall(Call& call)
+ScriptCall::ScriptCall(Call& call, Kind kind)
     : call_(call),
       runtime_(ScriptRuntime::Of(call.shard())),
-      interpreter_(runtime_.Acquire(call.user().name)),
+      interpreter_(kind == Kind::kScript ? runtime_.Acquire(call.user().name)
+                                         : runtime_.libraries().interpreter()),
       began_nanos_(call.service.clock.MonotonicNanos()),
       began_work_(call.work()),
       reply_mark_(call.reply.mark()),
       database_(call.command.database) {}
 
 ScriptCall::~ScriptCall() {
-  runtime_.Release();
+  runtime_.Release(interpreter_);
   if (claimed_bytes_ != 0) call_.service.running_script_bytes -= claimed_bytes_;
 }
 

@@ -14,11 +14,13 @@
 
 namespace beachdb::service {
 
-// Holds the user's interpreter for one command, and is the host of the script that it runs. It
+// Holds an interpreter for one command, and is the host of the script that it runs. It
 // decides which commands the script may call, runs them, and enforces the limits of the server.
 class ScriptCall final : public scripts::Host {
  public:
-  explicit ScriptCall(Call& call);
+  enum class Kind : std::uint8_t { kScript, kFunction };
+
+  explicit ScriptCall(Call& call, Kind kind = Kind::kScript);
   ScriptCall(const ScriptCall&) = delete;
   ScriptCall& operator=(const ScriptCall&) = delete;
   ~ScriptCall() override;

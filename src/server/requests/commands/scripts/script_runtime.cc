@@ -21,13 +21,28 @@ scripts::Interpreter& ScriptRuntime::Acquire(std::string_view user) {
   return entries_.front().interpreter;
 }
 
-void ScriptRuntime::Release() {
+LoadedLibraries& ScriptRuntime::libraries() {
+  if (libraries_ == nullptr) libraries_ = std::make_shared<LoadedLibraries>();
+  return *libraries_;
+}
+
+std::size_t ScriptRuntime::LibraryBytes() const {
+  return libraries_ != nullptr ? libraries_->interpreter().bytes() : 0;
+}
+
+void ScriptRuntime::Release(scripts::Interpreter& used) {
   const std::size_t bytes_max = service_.settings.client_memory / 8 / service_.script_runtimes;
-  if (!entries_.front().interpreter.Trim(std::min(kInterpreterBytesMax, bytes_max)))
+  const std::size_t used_bytes_max = std::min(kInterpreterBytesMax, bytes_max);
+  if (libraries_ != nullptr && &used == &libraries_->interpreter()) {
+    if (!libraries_->Trim(used_bytes_max)) libraries_.reset();
+  } else if (!used.Trim(used_bytes_max)) {
     entries_.pop_front();
-  std::size_t bytes = 0;
+  }
+  std::size_t bytes = LibraryBytes();
   for (const Entry& entry : entries_) bytes += entry.interpreter.bytes();
-  for (; entries_.size() > kInterpretersMax || bytes > bytes_max; entries_.pop_back())
+  // Large variables of libraries must not make every script compile again.
+  const std::size_t all_bytes_max = std::max(bytes_max, LibraryBytes() + bytes_max / 2);
+  for (; entries_.size() > kInterpretersMax || bytes > all_bytes_max; entries_.pop_back())
     bytes -= entries_.back().interpreter.bytes();
   // The charge changes in steps, because each change writes to a counter that all threads share.
   Account((bytes + Budget::kSmall - 1) / Budget::kSmall * Budget::kSmall);
@@ -39,10 +54,16 @@ void ScriptRuntime::Account(std::size_t bytes) {
   charge_.Set(bytes);
 }
 
+void ScriptRuntime::DropUnusedLibraries() {
+  if (libraries_ == nullptr || !libraries_->empty()) return;
+  Account(charge_.bytes() - std::min(charge_.bytes(), LibraryBytes()));
+  libraries_.reset();
+}
+
 void ScriptRuntime::Clear() {
   entries_.clear();
   recent_ = {};
-  Account(0);
+  Account(LibraryBytes());
 }
 
 }  // namespace beachdb::service

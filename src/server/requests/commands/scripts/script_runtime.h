@@ -1,19 +1,23 @@
 // Keeps one Lua interpreter for each user who has recently run a script, so that a flaw in the
 // sandbox does not expose one user's scripts to another's. An interpreter is only a cache of
-// compiled scripts, and may be dropped between any two commands.
+// compiled scripts, and may be dropped between any two commands. Functions have an interpreter of
+// their own (see loaded_libraries.h).
 //
-// Thread safety: only the sequencer uses it. Limits: at most kInterpretersMax interpreters, which
-// are charged to client-memory. The runtimes of a node's shards share an eighth of it.
+// Thread safety: only the sequencer uses it. Limits: at most kInterpretersMax interpreters of
+// users. All are charged to client-memory, of which the runtimes of a node's shards share an
+// eighth. Only the variables of libraries may exceed that share.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <list>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "commands/scripts/loaded_libraries.h"
 #include "scripts/interpreter.h"
 #include "scripts/source.h"
 #include "service/limits/budget.h"
@@ -64,8 +68,13 @@ class ScriptRuntime {
 
   // Returns the user's interpreter, which is valid until Release.
   scripts::Interpreter& Acquire(std::string_view user);
-  // Ends the use of the interpreter that Acquire returned, and enforces the limits.
-  void Release();
+  // Returns the libraries, which are valid until Release.
+  LoadedLibraries& libraries();
+  // Ends the use of a user's or the libraries' interpreter, and enforces the limits.
+  void Release(scripts::Interpreter& used);
+  // Frees the interpreter of the libraries if none is loaded.
+  void DropUnusedLibraries();
+  // Drops the interpreters of the users.
   void Clear();
   RecentScripts& recent() { return recent_; }
 
@@ -76,12 +85,14 @@ class ScriptRuntime {
     scripts::Interpreter interpreter{kRedisVersion};
   };
 
+  std::size_t LibraryBytes() const;
   void Account(std::size_t bytes);
 
   Service& service_;
   Charge charge_;
   RecentScripts recent_;
   std::list<Entry> entries_;  // the most recently used one first
+  std::shared_ptr<LoadedLibraries> libraries_;
 };
 
 }  // namespace beachdb::service
