@@ -528,7 +528,10 @@ std::uint64_t Engine::LookupBounded(std::span<KeyLookup> lookups, const LookupOp
   if (large_values == LargeValues::kSkip) reader.SkipValues();
   LoadLimit limit{load_bytes_max};
   reader.LimitLoads(limit);
-  if (now_ms != 0) reader.SetTime(Moment::OfMs(now_ms));
+  if (now_ms != 0) {
+    reader.SetTime(Moment::OfMs(now_ms));
+    reader.ReportExpired();
+  }
   reader.LookupMany(lookups, *state);
   return limit.bytes_loaded;
 }

@@ -62,6 +62,22 @@ class ExpiryTest : public testing::Test {
   std::optional<Db> db_;
 };
 
+TEST_F(ExpiryTest, ALookupAtAGivenTimeReportsWhenAStoredValueHasExpired) {
+  ASSERT_TRUE(db_->SetClockMs([] { return std::uint64_t{7'000}; }).ok());
+  for (const char* key : {"a", "b"}) ASSERT_TRUE(db_->PutExpiringMs(key, "1", 7'250).ok());
+  ASSERT_TRUE(db_->DeleteRange("b", "c").ok());
+  for (int place = 0; place < 2; ++place) {
+    for (const std::size_t count : {1, 3}) {
+      KeyLookup lookups[] = {{"a"}, {"b"}, {"c"}};
+      db_->LookupKeys({lookups, count}, {}, UINT64_MAX, 8'000);
+      EXPECT_FALSE(lookups[0].value);
+      EXPECT_EQ(lookups[0].expires_at_ms, 7'250u);
+      EXPECT_EQ(lookups[1].expires_at_ms + lookups[2].expires_at_ms, 0u);
+    }
+    ASSERT_TRUE(db_->Flush().ok());
+  }
+}
+
 TEST_F(ExpiryTest, AnEndInMillisecondsIsKeptToTheMillisecondWhereverItLies) {
   now_ = 7'000;
   ASSERT_TRUE(db_->SetClockMs([this] { return now_.load(); }).ok());

@@ -42,6 +42,7 @@ struct CopiedAnswers {
     if (IsMarked(hit)) marked = i;
     ++found;
   }
+  static void Missed(std::size_t /*i*/, const PointHit& /*hit*/) {}
   static Status Failed(std::size_t /*i*/, Status why) { return why; }
 
   std::span<const std::string_view> keys;
@@ -68,6 +69,10 @@ struct PinnedAnswers {
     lookups[i].is_marked = IsMarked(hit);
     ++found;
   }
+  void Missed(std::size_t i, const PointHit& hit) const {
+    if (reports_expired && IsExpiring(TrailerKind(hit.table.trailer)) && lookups[i].status.ok())
+      lookups[i].expires_at_ms = hit.expires_at.Ms();
+  }
   Status Failed(std::size_t i, Status why) const {
     if (lookups[i].status.ok()) lookups[i].status = std::move(why);
     return OkStatus();
@@ -77,6 +82,7 @@ struct PinnedAnswers {
   ReadState& state;
   PinnedValues& pins;
   bool skips_values = false;
+  bool reports_expired = false;
   std::uint64_t found = 0;
 };
 
@@ -427,7 +433,7 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
     has_references = true;
   };
   for (std::size_t i = 0; i < lookups.size(); ++i) {
-    if (lookups[i].hit.found) answer(i);
+    lookups[i].hit.found ? answer(i) : answers.Missed(base + i, lookups[i].hit);
   }
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     Lookup& lookup = lookups[i];
@@ -437,6 +443,8 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
       RETURN_IF_ERROR(answers.Failed(base + i, std::move(searched)));
     } else if (lookup.hit.found) {
       answer(i);
+    } else {
+      answers.Missed(base + i, lookup.hit);
     }
   }
   return has_references ? FollowReferences(lookups, base, answers) : OkStatus();
@@ -519,13 +527,13 @@ Result<std::optional<std::size_t>> PointReader::GetMany(
 }
 
 void PointReader::LookupMany(std::span<KeyLookup> lookups, ReadState& state) {
-  PinnedAnswers answers{lookups, state, context_.pinned_values, skips_values_};
+  PinnedAnswers answers{lookups, state, context_.pinned_values, skips_values_, reports_expired_};
   // If there is only one key, look it up directly. Batching is faster only with several keys, whose
   // CPU cache misses can then overlap.
   if (lookups.size() == 1 && lookups[0].status.ok()) {
     PointHit hit;
     lookups[0].status = Get(lookups[0].key, &hit);
-    if (hit.found) answers.Found(0, hit);
+    hit.found ? answers.Found(0, hit) : answers.Missed(0, hit);
     return;
   }
   const Status all = GetAll(lookups.size(), answers);

@@ -108,6 +108,8 @@ class PointReader {
   void SkipValues() { skips_values_ = true; }
   // Makes lookups compare expiry times with `now` instead of the database's clock.
   void SetTime(Moment now) { now_ = now; }
+  // Makes LookupMany set the expiry time of a key whose newest version has expired.
+  void ReportExpired() { reports_expired_ = true; }
 
  private:
   static constexpr std::size_t kCandidatesMax = 24;
@@ -225,6 +227,7 @@ class PointReader {
   const bool fill_cache_;
   bool memory_only_ = false;
   bool skips_values_ = false;
+  bool reports_expired_ = false;
   LoadLimit* limit_ = nullptr;
 };
 
