@@ -485,6 +485,7 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   const Status synced = db->SyncWal();
   if (const Status released = redis_directory_.Close(); !released.ok())
     service_.logger.Warning("Redis may still refuse its files: " + released.error().message());
+  shard_.indexing_pass.End();
   const Status closed = db->Close();
   AnswerShutdown(saved);
   reactors_.clear();

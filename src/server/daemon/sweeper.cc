@@ -8,6 +8,7 @@
 
 #include "base/try.h"
 #include "commands/keys/sweep.h"
+#include "raft_store/applied_state.h"
 #include "replication/shards/replica_pools.h"
 #include "search/index_state.h"
 #include "service/limits/work.h"
@@ -274,6 +275,8 @@ std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
   const bool has_led = std::exchange(leads_, sender_.leads());
   if (leads_ && !has_led) shard_.body_schedule.CheckNames({});
   if (leads_) thread_.Post([this, now] { RunRound(now); });
+  if (!leads_ && shard_.indexing_pass.began_ms() != 0)
+    thread_.Post([this] { shard_.indexing_pass.End(); });
   return now + interval;
 }
 
@@ -288,8 +291,10 @@ void Sweeper::RunRound(std::uint64_t now) {
   if (!sender_.idle()) return;
   const bool wants_events = service::WantsExpiryEvents(shard_.keyspace_events);
   // Keys that a failed command should have indexed would be missed, so the indexing starts again.
+  // That also releases its snapshot, which could keep a full disk from being freed.
   const bool has_failed = sender_.TakeFailure().has_value();
-  if (has_failed || !wants_events) next_unindexed_key_.clear();
+  if ((has_failed || !wants_events) && shard_.indexing_pass.began_ms() != 0)
+    shard_.indexing_pass.End();
 
   const std::shared_ptr<Db> db = shard_.db.Current();
   Commands commands;
@@ -318,13 +323,38 @@ void Sweeper::Warn(const Error& error, std::string_view failed_to) {
   service_.logger.Warning(fmt::format("the sweeper cannot {}: {}", failed_to, error.ToString()));
 }
 
+// The scan goes round all keys once after the latest entry. It continues where it has stopped, so
+// that it also reaches the last keys of a shard that often wakes.
+Status Sweeper::ScanTtls(const Db& db) {
+  if (const std::uint64_t index = shard_.group->status()->applied_index; index != scanned_index_) {
+    scanned_index_ = index;
+    first_expiry_ms_ = UINT64_MAX;
+    ASSIGN_OR_RETURN(const auto has_no_ttl, db.Get(cluster::kNoTtlKey));
+    ttl_scan_end_ = has_no_ttl ? std::nullopt : std::optional(next_ttl_key_);
+  }
+  std::uint64_t work = 0;
+  while (ttl_scan_end_ && work < service::kSliceWork) {
+    const std::string from = next_ttl_key_;
+    const bool is_last_range = from < *ttl_scan_end_;
+    const std::string to(is_last_range ? *ttl_scan_end_ : types::kBodyPrefix);
+    Iterator at = db.NewIterator(ScanOptions{.fill_cache = false, .lower = from, .upper = to});
+    at.SkipValues();
+    for (at.SeekToFirst(); at.Valid() && work < service::kSliceWork; at.Next()) {
+      work += service::kEntryWork + at.key().size() + at.value().size();
+      if (at.expires_at_ms() != 0)
+        first_expiry_ms_ = std::min(first_expiry_ms_, at.expires_at_ms());
+    }
+    RETURN_IF_ERROR(at.status());
+    next_ttl_key_ = at.Valid() ? std::string(at.key()) : is_last_range ? to : "";
+    if (!at.Valid() && next_ttl_key_ == *ttl_scan_end_) ttl_scan_end_.reset();
+  }
+  return OkStatus();
+}
+
 // A read asks for the time that it needs. Compactions and FindBodies see only the logged time.
 Status Sweeper::WatchTtls(const Db& db) {
   if (!IsAsleep()) return OkStatus();
-  if (const std::uint64_t index = shard_.group->status()->applied_index; index != sampled_index_) {
-    ASSIGN_OR_RETURN(first_expiry_ms_, shard_.key_counts.SampleFirstExpiryMs(db));
-    sampled_index_ = index;
-  }
+  RETURN_IF_ERROR(ScanTtls(db));
   const std::uint64_t now_ms = shard_.log.EstimatedMs();
   if (first_expiry_ms_ <= now_ms) shard_.log.RequestTime(first_expiry_ms_);
   if (shard_.has_expiry_index == 0) return OkStatus();
@@ -334,7 +364,7 @@ Status Sweeper::WatchTtls(const Db& db) {
       service::ExpiryIndexKey(now_ms + 2 * kIdleRoundInterval / service::kMillisecond);
   Iterator due = db.NewIterator(ScanOptions{.lower = from, .upper = to});
   due.SeekToFirst();
-  has_no_event_soon_ = !due.Valid() && next_unindexed_key_.empty();
+  has_no_event_soon_ = !due.Valid() && shard_.indexing_pass.began_ms() == 0;
   return due.status();
 }
 
@@ -389,32 +419,44 @@ Status Sweeper::FindExpiredKeys(const Db& db, Commands& commands) {
 }
 
 Status Sweeper::FindUnindexedKeys(const Db& db, Commands& commands) {
-  constexpr std::size_t kRoundBytes = 4u << 20;
-  KeyLookup state{service::kExpiryIndexStateKey};
-  db.LookupMany({&state, 1});
-  RETURN_IF_ERROR(state.status);
-  if (state.value && !state.value->view().empty()) return OkStatus();
+  constexpr std::size_t kRoundBytes = 4u << 20, kRoundKeys = 4 * service::kKeysPerSweep;
+  service::IndexingPass& pass = shard_.indexing_pass;
+  if (pass.scan() == nullptr) {
+    ASSIGN_OR_RETURN(const auto state, db.Get(service::kExpiryIndexStateKey));
+    if (state && !state->empty()) return OkStatus();
+    pass.Begin(shard_.db.Current(), shard_.log.NowMs());
+  }
+  const std::shared_ptr<service::IndexingPass::Scan> scan = pass.scan();
+  if (scan->next_key == types::kBodyPrefix) {  // The commands of the last round have succeeded.
+    pass.End();
+    return OkStatus();
+  }
 
-  const std::string from = std::exchange(next_unindexed_key_, {});
-  Iterator at = db.NewIterator(ScanOptions{.fill_cache = false, .lower = from});
+  const std::string from = scan->next_key;
+  Iterator at = scan->start.NewIterator(
+      ScanOptions{.fill_cache = false, .lower = from, .upper = types::kBodyPrefix});
   at.SkipValues();
-  std::vector<std::string> index = {"index"};
+  std::vector<std::string> keys;
   std::size_t bytes = 0;
-  for (at.SeekToFirst(); at.Valid() && at.key() < types::kBodyPrefix; at.Next()) {
-    if (bytes > kRoundBytes || index.size() > service::kKeysPerSweep) {
-      next_unindexed_key_ = at.key();
-      break;
-    }
+  for (at.SeekToFirst(); at.Valid() && bytes <= kRoundBytes && keys.size() < kRoundKeys;
+       at.Next()) {
     bytes += service::kEntryWork + at.key().size() + at.value().size();
-    if (at.expires_at_ms() != 0 && service::IsClientKey(at.key()) && shard_.Owns(at.key()))
-      index.emplace_back(at.key());
+    if (at.expires_at_ms() == 0 || !service::IsClientKey(at.key()) || !shard_.Owns(at.key()))
+      continue;
+    keys.emplace_back(at.key());
+    expired_from_ms_ = std::min(expired_from_ms_, at.expires_at_ms());
   }
   RETURN_IF_ERROR(at.status());
-  if (index.size() > 1) {
-    commands.push_back(std::move(index));
-    if (next_unindexed_key_.empty()) next_unindexed_key_ = types::kBodyPrefix;
-  } else if (next_unindexed_key_.empty()) {
+  // The index is marked as complete in a round of its own, after all keys were indexed.
+  if (keys.empty() && !at.Valid()) {
     commands.push_back({"indexed"});
+    scan->next_key = types::kBodyPrefix;
+    return OkStatus();
+  }
+  scan->next_key = at.Valid() ? std::string(at.key()) : keys.back() + '\0';
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (i % service::kKeysPerSweep == 0) commands.push_back({"index"});
+    commands.back().push_back(std::move(keys[i]));
   }
   return OkStatus();
 }

@@ -165,6 +165,8 @@ class Sweeper {
   // Logs an error, at most once in ten minutes, because each round meets it again.
   void Warn(const Error& error, std::string_view failed_to = "read the database");
   bool IsAsleep() const;
+  // Continues the search for `first_expiry_ms_` among the keys of a sleeping shard.
+  Status ScanTtls(const Db& db);
   // Wakes a sleeping shard if a TTL has ended, and updates `has_no_event_soon_`.
   Status WatchTtls(const Db& db);
   Status FindBodies(const Db& db, Commands& commands);
@@ -191,8 +193,9 @@ class Sweeper {
   std::uint64_t expired_from_ms_ = 0;
   std::uint64_t rounds_ = 0;
   std::uint64_t first_expiry_ms_ = UINT64_MAX;  // of the keys that were seen
-  std::uint64_t sampled_index_ = 0;
-  std::string next_unindexed_key_;
+  std::uint64_t scanned_index_ = 0;
+  std::string next_ttl_key_;
+  std::optional<std::string> ttl_scan_end_;  // is unset once the scan has seen all keys
   std::uint64_t next_warning_at_ = 0;
 
   cluster::TaskThread thread_;  // It comes last, so that it stops before the other fields go.

@@ -178,6 +178,9 @@ SHARDED_TEST(SleepTest, AHungDiskIsNoticedWithoutARequestAndItsInboxesAreBounded
 
 SHARDED_TEST(SleepTest, TheTimeIsLoggedWhenATtlEnds) {
   FormFixed();
+  // Many keys without a TTL sort before the one that has it.
+  const std::string fill = "for n = 1, 20000 do redis.call('SET', KEYS[1] .. n, 1) end";
+  ASSERT_EQ(Connect(0).AskWords({"EVAL", fill, "1", KeyIn(5, "account")}), "nil");
   ASSERT_EQ(Ask(0, "SET " + KeyIn(5, "key") + " 1 EX 10"), "OK");
   const std::uint64_t due_ms = LoggedMsOf(*this, 5) + 9900;
   AwaitSleep();

@@ -159,6 +159,19 @@ SIM_TEST(CountersTest, ResetstatClearsInfoButNotTheMetrics) {
   EXPECT_THAT(InfoField(client, "cmdstat_get"), StartsWith("calls=1,"));
 }
 
+SIM_TEST(CountersTest, AKeyThatIsFoundExpiredCountsOnce) {
+  RespClient client = Connect();
+  client.Ask("SET a 1 PX 50\nSET b 1 PX 50\nHSET c f 1\nPEXPIRE c 50\nSET d 1 PX 50\nDEL d");
+  client.Ask("BEACH.FLUSH\nSET e 1 PX 50\nMGET a b d e");
+  EXPECT_EQ(InfoField(client, "expired_keys"), "0");
+  Pass(100);
+  client.Ask("GET a\nMGET a b d e\nINCR b\nHLEN c\nEXISTS a c e");
+  EXPECT_EQ(InfoField(client, "expired_keys"), "4");
+  client.Ask("CONFIG SET notify-keyspace-events Ex\nSET a 2 PX 50");
+  Pass(2000);
+  EXPECT_EQ(InfoField(client, "expired_keys"), "5");
+}
+
 SIM_TEST(CountersTest, RemovingOrExtendingATtlExpiresNothing) {
   RespClient client = Connect();
   for (const char* command : {"GETEX k PERSIST", "PERSIST k", "GETEX k EX 9", "EXPIRE k 9"}) {

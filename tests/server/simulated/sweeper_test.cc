@@ -161,6 +161,25 @@ SIM_TEST(KeyEventsTest, OnlyKeysThatReachTheirExpiryAreAnnouncedAndEachOnce) {
   EXPECT_EQ(CountRecordsBesideOptions(db()), 0) << "the index goes when the events are off";
 }
 
+SIM_TEST(KeyEventsTest, AKeyThatExpiresBeforeItIsIndexedIsAnnouncedOnce) {
+  Ask("EVAL \"for n = 1, 60000 do redis.call('SET', 'cache:' .. n, 1, 'EX', 3600) end\" 0");
+  for (const char* key : {"untouched", "deleted", "rewritten", "persisted"})
+    Ask(fmt::format("SET session:{} 1 PX 100", key));
+  Ask("SET session:earlier 1 PX 1");
+  Pass(2);
+  RespClient subscriber = Connect();
+  subscriber.Ask("PSUBSCRIBE __keyevent*");
+  Ask("CONFIG SET notify-keyspace-events Ex\nDEL session:deleted\nPERSIST session:persisted");
+  Pass(1100);
+  ASSERT_NE(shard().indexing_pass.began_ms(), 0u);
+  Ask("BEACH.COMPACT\nSET session:rewritten 2\nSET session:rewritten 3");
+  Pass(5000);
+  EXPECT_EQ(TakeKeyEvents(subscriber), "expired session:rewritten, expired session:untouched");
+  EXPECT_EQ(db().GetStats().snapshots, 0u);
+  // The server must also be able to close its database during a pass.
+  Ask("CONFIG SET notify-keyspace-events \"\"\nCONFIG SET notify-keyspace-events Ex");
+}
+
 SIM_TEST(KeyEventsTest, AnExpiryIsAnnouncedBeforeTheKeyIsWrittenAgainAndAfterARestart) {
   RespClient subscriber = Connect();
   subscriber.Ask("PSUBSCRIBE __keyevent*");

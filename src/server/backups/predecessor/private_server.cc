@@ -159,6 +159,7 @@ Status PrivateServer::Finish() {
   RETURN_IF_ERROR(Follow("end"));
   const std::shared_ptr<Db> db = shard_->db.Current();
   RETURN_IF_ERROR(db->Flush());  // Close would succeed after a failed sync.
+  shard_->indexing_pass.End();
   return db->Close();
 }
 

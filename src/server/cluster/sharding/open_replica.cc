@@ -34,11 +34,13 @@ void OpenReplica::Stop() {
 
 Status OpenReplica::CloseDatabase() const {
   shard().held_snapshots.ReleaseUnused(service::kForever, nullptr);
+  shard().indexing_pass.End();
   return shard().db.Current()->Close();
 }
 
 bool OpenReplica::Release() {
   shard().held_snapshots.ReleaseUnused(service::kForever, nullptr);
+  shard().indexing_pass.End();
   // Each copy adds one owner, and orders this thread after those that have released theirs.
   const std::shared_ptr<Db> db = shard().db.Current();
   return db.use_count() == 2 && std::shared_ptr(replica_->shard()).use_count() == 2;

@@ -390,9 +390,11 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "Number of key reads that found the key.");
   add("keyspace_misses", "keys_missed_total", m.keyspace_misses,
       "Number of key reads that did not find the key.");
-  add("expired_keys", "keys_expired_by_commands_total", m.keys_expired_by_commands,
-      "Number of keys that EXPIRE or GETEX deleted because the expiry time was in the past. Keys "
-      "whose TTL runs out are not counted.");
+  add("expired_keys", "keys_expired_total", service.expired_keys.count() + m.keys_expired_by_commands,
+      "Number of keys that a command or an expiry event has found expired on this node, or that a "
+      "command gave an expiry time in the past.");
+  add("expired_keys_by_commands", "keys_expired_by_commands_total", m.keys_expired_by_commands,
+      "Number of keys that EXPIRE or GETEX deleted because the expiry time was in the past.");
   add("evicted_keys", "keys_evicted_by_all_nodes_total", m.keys_evicted + m.keys_evicted_by_other_nodes,
       "Number of keys that this node has evicted, plus those that the other nodes have reported. Do "
       "not add it up across nodes.");

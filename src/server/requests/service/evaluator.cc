@@ -145,6 +145,9 @@ Result<Found> Evaluator::ValueOf(const KeyLookup& lookup) {
     shard_.health.NoteRead(lookup.status);
     return lookup.status.error();
   }
+  if (lookup.expires_at_ms != 0 && lookup.expires_at_ms <= now_ms_) [[unlikely]] {
+    if (shard_.Owns(lookup.key)) service_.expired_keys.Note(lookup.key, lookup.expires_at_ms);
+  }
   if (!lookup.value) return Found();
   return UnlessExpired(
       {lookup.value->view(), lookup.expires_at_ms, lookup.marked(), SkippedBytesOf(lookup)});

@@ -152,7 +152,6 @@ void KeyCount::Add(const Iterator& entry, std::uint64_t now_ms) {
   const std::uint64_t expires_at_ms = entry.expires_at_ms();
   if (expires_at_ms == 0) return;
   ++expiring;
-  first_expiry_ms = std::min(first_expiry_ms, expires_at_ms);
   ttl_ms_sum += static_cast<double>(expires_at_ms - std::min(expires_at_ms, now_ms));
 }
 
@@ -249,17 +248,6 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
   cached_[database] = {*count, seqno,
                        thorough ? ended + std::max(kSecond, 20 * (ended - began)) : 0};
   return count;
-}
-
-Result<std::uint64_t> KeyCounts::SampleFirstExpiryMs(const Db& db) const {
-  std::uint64_t first_ms = UINT64_MAX;
-  std::uint64_t work = 0;
-  for (int database = 0; database < kDatabases; ++database) {
-    ASSIGN_OR_RETURN(const KeyCount count,
-                     CountWithin(shard_, db, database, kQuickCountWork, 0, work));
-    first_ms = std::min(first_ms, count.first_expiry_ms);
-  }
-  return first_ms;
 }
 
 Result<std::vector<cluster::DatabaseReport>> KeyCounts::OfAll(const Db& db, Effort effort,

@@ -29,7 +29,6 @@ struct KeyCount {
   std::uint64_t keys = 0;
   std::uint64_t expiring = 0;  // keys with a TTL
   double ttl_ms_sum = 0;
-  std::uint64_t first_expiry_ms = UINT64_MAX;
   bool exact = true;
 };
 
@@ -55,8 +54,6 @@ class KeyCounts {
   // Returns an estimate of the number of keys in a database that is known to have more than
   // `counted` keys.
   Result<std::uint64_t> Estimate(const Db& db, int database, std::uint64_t counted) EXCLUDES(mu_);
-  // Returns the earliest expiry time among the first keys of each database, or UINT64_MAX.
-  Result<std::uint64_t> SampleFirstExpiryMs(const Db& db) const;
   // Tells the estimates that each batch ends with a time stamp (see server_base/time_stamp.h).
   void ExpectTimeStamps() { has_time_stamps_ = true; }
 

@@ -30,6 +30,7 @@
 #include "service/sharded/led_shards.h"
 #include "service/sharded/shard_audit.h"
 #include "service/sharded/shard_view.h"
+#include "service/status/expired_keys.h"
 #include "service/status/load_progress.h"
 #include "service/status/metrics.h"
 #include "service/status/relaxed_atomic.h"
@@ -75,7 +76,7 @@ class Host {
   virtual void Disconnect(std::uint64_t connection) = 0;
   // Ends the waits of the connection's blocking commands, if it has any.
   virtual void EndWaits(std::uint64_t connection, WaitEnd why) = 0;
-  // Lets the connection send the invalidations or MONITOR lines that are queued for it.
+  // Lets the connection send the replies, invalidations or MONITOR lines that wait.
   virtual void WakeConnection(std::uint64_t connection) = 0;
   // Sends another connection's invalidations (see ClientTracking::Take) to this connection.
   virtual void RedirectInvalidations(std::uint64_t connection,
@@ -183,6 +184,7 @@ struct Service {
   NodeJobs jobs{settings, logger};
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;
+  ExpiredKeys expired_keys;
   LedShards led_shards;
   RelaxedAtomic script_runtimes;  // the number of shards that have Lua interpreters
   RelaxedAtomic script_bytes;     // the memory of those interpreters

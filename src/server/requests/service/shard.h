@@ -21,6 +21,7 @@
 #include "server_base/slots.h"
 #include "service/jobs/node_jobs.h"
 #include "service/key_counts.h"
+#include "service/notify/indexing_pass.h"
 #include "service/session/held_snapshots.h"
 #include "service/settings.h"
 #include "service/shared_key_count.h"
@@ -128,6 +129,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   std::shared_ptr<ScriptRuntime> scripts;
   ServedDb db;
   HeldSnapshots held_snapshots;
+  IndexingPass indexing_pass;
 };
 
 }  // namespace beachdb::service

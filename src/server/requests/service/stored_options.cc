@@ -127,11 +127,16 @@ void ApplyOptionRecord(const Call& call, std::string_view key, std::optional<std
   if (name == std::end(kStoredOptionNames)) return;
   const Setting& setting = SettingNamed(*name);
   if (value && !OptionValue{setting.name, *value}.is_valid()) return;
-  StoredOptions& options = call.shard().stored_options;
+  Shard& shard = call.shard();
+  const bool had_expiry_events = WantsExpiryEvents(shard.keyspace_events);
+  StoredOptions& options = shard.stored_options;
   call.OnRollback(
       [&options, &setting, before = options.Exchange(kSource, setting, std::move(value))] {
         options.Exchange(kSource, setting, before);
       });
+  if (!had_expiry_events && WantsExpiryEvents(shard.keyspace_events))
+    call.AfterCommit(
+        [&shard] { shard.indexing_pass.Begin(shard.db.Current(), shard.log.NowMs()); });
 }
 
 bool OptionValue::is_valid() const {

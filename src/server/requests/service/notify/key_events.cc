@@ -55,6 +55,26 @@ Result<std::uint64_t> IndexedExpiry(Call& call, std::string_view key) {
   return found && time.size() == sizeof(std::uint64_t) ? types::ReadBigEndian(time) : 0;
 }
 
+Status AnnounceExpiry(Call& call, std::string_view key, std::uint64_t expired_at_ms) {
+  call.service.expired_keys.Note(key, expired_at_ms);
+  return call.Notify(kExpiredEvent, "expired", key);
+}
+
+// Returns the expiry time of a key that has expired since the indexing pass began, and that neither
+// the pass nor a write has reached. Returns 0 for any other key.
+Result<std::uint64_t> UnindexedExpiry(Call& call, std::string_view key) {
+  const std::uint64_t began_ms = call.shard().indexing_pass.began_ms();
+  if (began_ms == 0 || call.writes().Find(key) != nullptr) return 0;
+  KeyLookup stored{key};
+  RETURN_IF_ERROR(
+      call.Spend(kEntryWork + call.db()->LookupKeys({&stored, 1}, {}, UINT64_MAX, began_ms)));
+  RETURN_IF_ERROR(stored.status);
+  if (!stored.value || stored.expires_at_ms == 0 || !call.HasExpired(stored.expires_at_ms))
+    return 0;
+  ASSIGN_OR_RETURN(const std::uint64_t indexed, IndexedExpiry(call, key));
+  return indexed == 0 ? stored.expires_at_ms : 0;
+}
+
 // Makes the index say that `key` expires at `expires_at_ms`, or never if that is 0.
 Status Reindex(Call& call, std::string_view key, std::uint64_t expires_at_ms) {
   if (key.size() > kMaxKeySize - kExpiryByKeyPrefix.size()) return OkStatus();
@@ -68,7 +88,7 @@ Status Reindex(Call& call, std::string_view key, std::uint64_t expires_at_ms) {
   if (indexed == expires_at_ms) return OkStatus();
   if (indexed != 0) {
     RETURN_IF_ERROR(records.Delete(ByTime(indexed, key)));
-    if (call.HasExpired(indexed)) RETURN_IF_ERROR(call.Notify(kExpiredEvent, "expired", key));
+    if (call.HasExpired(indexed)) RETURN_IF_ERROR(AnnounceExpiry(call, key, indexed));
   }
   if (expires_at_ms == 0) return records.Delete(ByKey(key));
   std::string time;
@@ -144,6 +164,8 @@ Status NoteKeyChange(Call& call, const Change& change) {
     ASSIGN_OR_RETURN(const Found before, call.InspectKey(change.key));
     is_new = !before;
   }
+  ASSIGN_OR_RETURN(const std::uint64_t expired_at_ms, UnindexedExpiry(call, change.key));
+  if (expired_at_ms != 0) RETURN_IF_ERROR(AnnounceExpiry(call, change.key, expired_at_ms));
   if (has_index || WantsExpiryEvents(classes))
     RETURN_IF_ERROR(Reindex(call, change.key, change.expires_at_ms));
   return is_new ? PublishKeyEvent(call, "new", change.key) : OkStatus();
@@ -157,7 +179,9 @@ Status AddToExpiryIndex(Call& call, std::string_view key) {
   if (!WantsExpiryEvents(call.shard().keyspace_events) || !call.shard().Owns(key))
     return OkStatus();
   ASSIGN_OR_RETURN(const Found value, call.InspectKey(key));
-  return value && value->expires_at_ms != 0 ? Reindex(call, key, value->expires_at_ms) : OkStatus();
+  ASSIGN_OR_RETURN(const std::uint64_t expires_at_ms,
+                   value ? value->expires_at_ms : UnindexedExpiry(call, key));
+  return expires_at_ms != 0 ? Reindex(call, key, expires_at_ms) : OkStatus();
 }
 
 Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count) {

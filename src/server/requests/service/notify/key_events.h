@@ -75,7 +75,7 @@ using types::kExpiryIndexStateKey;
 // Returns the first key of the index whose time is at least `ms`.
 std::string ExpiryIndexKey(std::uint64_t ms);
 
-// Adds the stored key to the index if it has a TTL.
+// Adds the stored key to the index if it has a TTL, or has expired since the indexing pass began.
 Status AddToExpiryIndex(Call& call, std::string_view key);
 // Deletes up to `count` keys that have expired at `from_ms` or later, and publishes their events.
 Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count);
