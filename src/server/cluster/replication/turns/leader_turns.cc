@@ -33,6 +33,10 @@ constexpr std::uint64_t kDayMs = std::uint64_t{24} * 3600 * 1000;
 
 bool SetsTtl(const Change& change) { return change.expires_at_ms != 0; }
 bool Publishes(const Change& change) { return change.what == Change::What::kPublish; }
+// Returns whether a change outside the batch needs an entry, so that no node repeats its command.
+bool NeedsEntry(const Change& change) {
+  return Publishes(change) || change.what == Change::What::kSync;
+}
 
 // Returns whether the shard is restored, and must take no writes of clients yet (part_claim.h).
 bool LacksSecondVoter(const SharedState& shared, const Membership& members) {
@@ -49,7 +53,7 @@ class DelayedPipelines {
     while (!queue.empty()) {
       service::PipelineRef pipeline = queue.Pop();
       std::uint64_t& sent = pipeline->timing.sent;
-      if (sent == 0) sent = now;  // A forwarded pipeline has no time of its own.
+      if (sent == 0) sent = now;  // A command of the server itself may have no time.
       const service::CommandSpec* const spec = pipeline->commands().front().spec;
       const bool is_own = spec != nullptr && spec->has(service::kServerOnly);
       (is_own || sent + kDelayNanos <= now ? due : delayed_).Push(std::move(pipeline));
@@ -237,8 +241,10 @@ bool LeaderTurns::AdvanceHold() {
 bool LeaderTurns::Begin(service::FairQueue& runnable) {
   const SharedState& shared = context_.shared;
   const bool is_held = AdvanceHold();
-  if (!leads() || turns_.size() >= kPendingTurnsMax || (!empty() && turns_.back().steps))
+  if (!leads() || turns_.size() >= kPendingTurnsMax ||
+      (!empty() && (turns_.back().steps || awaits_earlier_turns_)))
     return false;
+  awaits_earlier_turns_ = false;
   const std::uint64_t now = context_.TtlNow();
   std::uint64_t now_ms = std::max(shared.loop.ClusterMs(now), logged_ms());
   if (!is_held && (seal_ || applier_.state().seal)) return ProposeEnd(now_ms);
@@ -280,7 +286,7 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   }
   const std::vector<Change>& changes = turn.proposal.writes.changes();
   if (needs_entry || saw_new_expiry || !turn.proposal.batch.empty() ||
-      std::any_of(changes.begin(), changes.end(), Publishes)) {
+      std::ranges::any_of(changes, NeedsEntry)) {
     Propose(turn, now_ms);
   } else {
     context_.shared.sequencer.awaits_barrier = true;
@@ -302,7 +308,7 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
   }
   service::Evaluator evaluator(shard_, {.writes = &proposal.writes}, now_ms, logged_ms());
   shared.sequencer.progress.Advance(service_.settings.script_time);
-  proposal.Fill(evaluator, runnable);
+  awaits_earlier_turns_ = !proposal.Fill(evaluator, runnable);
   shared.sequencer.progress.Advance();
   proposal.BuildBatch();
   if (const Status fits = space_.Admit(proposal); !fits.ok()) {

@@ -142,6 +142,7 @@ class LeaderTurns {
   std::uint64_t last_commands_number_ = 0;  // of the latest turn that may have run commands
   std::uint64_t proposed_time_ms_ = 0;      // of the latest entry that this leader has proposed
   std::uint64_t wanted_time_ms_ = 0;
+  bool awaits_earlier_turns_ = false;  // A long command waits (see Proposal::Fill).
   bool wants_comparison_ = false;
   bool wants_step_ = false;
   std::optional<Seal> seal_;  // is set from the request for a seal to the end of the term

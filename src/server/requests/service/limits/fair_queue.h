@@ -35,11 +35,12 @@ class FairQueue {
   // Removes and returns a pipeline from the queue of expensive commands, choosing the connections
   // in round-robin order. REQUIRES: has_long().
   PipelineRef PopLong() {
-    auto next = long_.upper_bound(latest_long_);
-    if (next == long_.end()) next = long_.begin();
+    const auto next = NextLong();
     latest_long_ = next->first;
     return std::move(long_.extract(next).mapped());
   }
+  // Returns the pipeline that PopLong would remove. REQUIRES: has_long().
+  const Pipeline& PeekLong() const { return *NextLong()->second; }
   template <typename Predicate>
   void RemoveIf(Predicate removes) {
     std::erase_if(short_, [&](const PipelineRef& pipeline) { return removes(*pipeline); });
@@ -55,8 +56,15 @@ class FairQueue {
   bool empty() const { return short_.empty() && long_.empty(); }
 
  private:
+  using ByConnection = std::multimap<std::uint64_t, PipelineRef>;
+
+  ByConnection::const_iterator NextLong() const {
+    const auto next = long_.upper_bound(latest_long_);
+    return next == long_.end() ? long_.begin() : next;
+  }
+
   std::deque<PipelineRef> short_;
-  std::multimap<std::uint64_t, PipelineRef> long_;  // keyed by connection ID
+  ByConnection long_;
   std::uint64_t latest_long_ = 0;
   bool long_is_next_ = false;
 };

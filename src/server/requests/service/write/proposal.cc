@@ -37,6 +37,13 @@ void DropSubscribers(Service& service, const Audiences& audiences) {
   }
 }
 
+// Returns whether the size of its arguments explains why the pipeline's next command is long work.
+bool IsLongOnlyBySize(const Pipeline& pipeline) {
+  const Command& command = pipeline.commands()[pipeline.next];
+  return command.members == 0 && command.spec != nullptr && !command.spec->has(kScripting) &&
+         pipeline.SizeOf(pipeline.next) >= kShortCommandWork / 4;
+}
+
 }  // namespace
 
 Error RefusalFor(const Error& cause) {
@@ -44,7 +51,7 @@ Error RefusalFor(const Error& cause) {
   return persistent ? cause : TryAgain(cause.ToString());
 }
 
-void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max) {
+bool Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max) {
   // The waiters that are left from earlier turns must not use up the share of the other commands.
   ServeWaiters(evaluator);
   AddServedSlices();
@@ -68,6 +75,7 @@ void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nano
     RunSlice(evaluator, std::move(pipeline), planned[i], waiting);
   }
   for (bool first = true; waiting.has_long() && (first || has_capacity()); first = false) {
+    if (writes.below != nullptr && !IsLongOnlyBySize(waiting.PeekLong())) return false;
     PipelineRef pipeline = waiting.PopLong();
     const std::size_t long_plan = evaluator.Plan(*pipeline);
     // The first slice gets the credit of a full cache with which the turn began. Otherwise the
@@ -76,6 +84,7 @@ void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nano
     RunSlice(evaluator, std::move(pipeline), long_plan, waiting);
     writes.cache_bytes += spent;
   }
+  return true;
 }
 
 void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t planned,

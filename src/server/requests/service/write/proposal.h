@@ -49,7 +49,11 @@ class Proposal {
 
   // Takes pipelines from `waiting` and runs their commands, up to the limits of one turn. It takes
   // no further pipeline after `nanos_max`.
-  void Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max = kTurnNanosMax);
+  //
+  // The thread that runs a turn also applies the earlier ones, and reads wait for that. While
+  // `writes.below` is set, a command that may run for seconds therefore stays in `waiting`, and the
+  // result is false. The caller should then begin no turn until the earlier ones have finished.
+  bool Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max = kTurnNanosMax);
 
   // Works like RunNext, for a command that must not be put off. It has the large work limit, and it
   // waits for the disk. The result is nullopt only if the command blocks.
