@@ -216,6 +216,9 @@ Connection::Wants Connection::ServeRequests() {
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
     Drop();
   }
+  if (const auto [change, until] = session_.awaited_change;
+      change != 0 && (change <= service_.channels.confirmed_change || until <= loop_.now))
+    EndWaitForOtherNodes();
   if (gone()) return Wants::kNothing;
   if (session_.monitors() && phase_ == Phase::kOpen && !rdb_) SendMonitorLines();
   // The invalidations for earlier writes precede the reply to a read that has awaited those writes.
@@ -243,6 +246,7 @@ bool Connection::ContinueRuns() {
 bool Connection::BeginRuns() {
   for (int pipelines = 0; phase_ == Phase::kOpen && !rdb_; ++pipelines) {
     if (dispatcher_.has_ordered_run() || dispatcher_.runs() >= kUnorderedRunsMax) break;
+    if (awaits_other_nodes()) break;
     const bool full = unsent() > 0 && backlog() > Budget::kSmall && backlog() >= Window();
     if (full && !paused_) service_.metrics.paused.Add();
     paused_ = full;
@@ -361,8 +365,14 @@ OpenReceipts::Client Connection::ClientState() const {
 
 // ---- sending replies ----------------------------------------------------------------------------
 
+void Connection::EndWaitForOtherNodes() {
+  session_.awaited_change = {};
+  Send();
+}
+
 void Connection::Send() {
   if (peer_lost_) std::exchange(out_, {});
+  if (awaits_other_nodes()) return;
   // Limit the bytes sent per event loop iteration, so that a client that reads a large reply
   // quickly cannot starve other connections.
   for (std::size_t total = 0; unsent() > 0 && !gone() && total < service::kSliceWork;) {
@@ -413,8 +423,9 @@ bool Connection::Flush(net::Poller& poller) {
           (unsent() > 0 || is_blocked ? Window() : std::min(Window(), Pipeline::kBytesMax));
   // The client may be gone without the server noticing, so it must not take an element.
   if (is_blocked && !wants_input) EndWaits(service::WaitEnd::kTimeout);
-  const net::Interest interest{.read = !input_ended_ && wants_input,
-                               .write = unsent() > 0 || stream_->handshake_wants_to_write()};
+  const net::Interest interest{
+      .read = !input_ended_ && wants_input,
+      .write = (unsent() > 0 && !awaits_other_nodes()) || stream_->handshake_wants_to_write()};
   if (interest != std::exchange(interest_, interest) &&
       !poller.Watch(stream_->descriptor(), id(), interest).ok())
     Drop();
@@ -435,6 +446,7 @@ void Connection::Account() {
 std::uint64_t Connection::due() const {
   std::uint64_t due = dispatcher_.due();
   if (tracks()) due = std::min(due, invalidations_due_);
+  if (awaits_other_nodes()) due = std::min(due, session_.awaited_change.until);
   if (paused_until_ != 0 && !paused_ && phase_ == Phase::kOpen) due = std::min(due, paused_until_);
   return due;
 }
@@ -527,7 +539,11 @@ bool Connection::Sweep() {
 // exceed the limit that Window returns.
 bool Connection::AcceptsPush() {
   if (rdb_) return false;  // A message would become part of the file.
-  if (unsent() > Window()) Send();
+  if (unsent() > Window()) {
+    // The commands behind a subscription must run, although its deadline is now gone.
+    if (awaits_other_nodes()) service_.host.WakeConnection(id());
+    EndWaitForOtherNodes();
+  }
   if (phase_ == Phase::kOpen && unsent() > Window()) DropSlowSubscriber();
   return phase_ == Phase::kOpen;
 }

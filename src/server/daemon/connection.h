@@ -197,6 +197,9 @@ class Connection {
 
   std::size_t Window();
   std::size_t unparsed() const { return in_.size() - parsed_; }
+  bool awaits_other_nodes() const { return session_.awaited_change.number != 0; }
+  // Ends the wait for the other nodes, and sends the replies that it has held back.
+  void EndWaitForOtherNodes();
   std::size_t unsent() const { return out_.size(); }
   // Returns the bytes that count against Window.
   std::size_t backlog() const { return unsent() + unsent_pops_.memory_usage(); }

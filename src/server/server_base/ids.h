@@ -43,6 +43,8 @@ inline constexpr std::uint32_t kDatesVersion = 3;
 inline constexpr std::uint32_t kStoredFlagsVersion = 4;
 // From this version on, the popped element decides whether it gets a receipt.
 inline constexpr std::uint32_t kElementsVersion = 4;
+// An entry with the details of forwards has this version.
+inline constexpr std::uint32_t kDetailsVersion = 4;
 // From this version on, the cluster stores its users.
 inline constexpr std::uint32_t kStoredUsersVersion = 4;
 

@@ -218,6 +218,11 @@ class RaftDumper {
         line.Number("select_command", forward.selected->command)
             .Number("database", forward.selected->database);
       }
+      if (const auto& details = forward.details) {
+        line.Number("queued_micros", details->queued)
+            .Number("running_micros", details->slowest + details->others)
+            .Number("read_keys", details->read_keys.size());
+      }
       out_(line);
       for (const ReceiptTicket& ticket : forward.tickets) DumpTicket(ticket);
     }

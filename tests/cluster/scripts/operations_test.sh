@@ -53,6 +53,12 @@ printf 'EVAL "%s" 0\r\n' "$script" >&3
 read -r -t 60 reply <&3
 exec 3<&-
 check "the reply of the script" $':42\r' "$reply"
+for node in "$third" "$successor"; do
+  exec 3<> "/dev/tcp/127.0.0.1/$(node_port "$node")"
+  printf 'LATENCY DOCTOR\r\nINFO commandstats\r\nQUIT\r\n' >&3
+  exits 0 '[0-9]{7} us running.*cmdstat_eval' cat <&3
+  exec 3<&-
+done
 
 step "kill the leader"
 dead=$successor

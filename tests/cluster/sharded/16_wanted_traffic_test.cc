@@ -111,7 +111,7 @@ SHARDED_TEST(WantedTrafficTest, ALaggingObserverGetsAsMuchLogAsAFollower) {
   Pass(200);
   Block(kOutsider, leader);
   for (int n = 0; n < kMessages; ++n)
-    EXPECT_EQ(publisher.AskWords({"PUBLISH", "a", std::string(100'000, 'm')}), "0");
+    EXPECT_EQ(publisher.AskWords({"PUBLISH", "a", std::string(100'000, 'm')}), "1");
   Pass(700);
   Heal();
   for (int n = 0; n < kMessages; ++n)

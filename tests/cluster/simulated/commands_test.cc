@@ -185,7 +185,7 @@ CLUSTER_TEST(ClusterPubSubTest, AMessageReachesTheSubscribersOfAllNodesOnce) {
   RespClient subscribers[] = {SubscribeToNews(*this, 0), SubscribeToNews(*this, 1),
                               SubscribeToNews(*this, 2)};
   for (int i = 0; i < 3; ++i) {
-    EXPECT_EQ(Ask(i, "PUBLISH news " + std::to_string(i)), "1");
+    EXPECT_EQ(Ask(i, "PUBLISH news " + std::to_string(i)), "3");
     // The follower that has completed the majority does not wait for the next heartbeat.
     Pass(2);
     EXPECT_TRUE(subscribers[1].HasReply() || subscribers[2].HasReply());
@@ -216,20 +216,20 @@ CLUSTER_TEST(ClusterInspectorTest, ANodeAnswersWithoutALeaderAndRemembersTheElec
 CLUSTER_TEST(ClusterPubSubTest, ARestartedNodeDeliversNoOldMessages) {
   Form(3);
   RespClient before = SubscribeToNews(*this, 2);
-  EXPECT_EQ(Ask(0, "PUBLISH news old"), "0");
+  EXPECT_EQ(Ask(0, "PUBLISH news old"), "1");
   EXPECT_EQ(before.Read(), News("old"));
   // The isolated node can replay its last entry, and get those that it has missed, only after the
   // subscriber has connected.
   Isolate(2);
   Crash(2);
-  EXPECT_EQ(Ask(0, "PUBLISH news missed"), "0");
+  Ask(0, "PUBLISH news missed");
   Start(2);
   RespClient after = Connect(2);
   after.Send("SUBSCRIBE news");
   Pass(100);
   Heal();
   EXPECT_EQ(after.Read(), R"(["subscribe" "news" 1])");
-  EXPECT_EQ(Ask(0, "PUBLISH news new"), "0");
+  EXPECT_EQ(Ask(0, "PUBLISH news new"), "1");
   EXPECT_EQ(after.Read(), News("new"));
 }
 
@@ -240,10 +240,10 @@ CLUSTER_TEST(ClusterPubSubTest, SubscribersThatANodeCannotKeepUpWithAreDisconnec
   EXPECT_EQ(bystander.Ask("SUBSCRIBE other"), R"(["subscribe" "other" 1])");
   service::RelaxedAtomic& undelivered = ServiceOf(2).undelivered_bytes;
   undelivered.Add(settings.client_memory / 2);
-  EXPECT_EQ(Ask(0, "PUBLISH news missed"), "0");
+  EXPECT_EQ(Ask(0, "PUBLISH news missed"), "1");
   EXPECT_EQ(subscriber.Read(), RespClient::kClosed);
   undelivered.Add(0 - settings.client_memory / 2);
-  EXPECT_EQ(Ask(0, "PUBLISH other 1"), "0");
+  EXPECT_EQ(Ask(0, "PUBLISH other 1"), "1");
   EXPECT_EQ(bystander.Read(), R"(["message" "other" "1"])");
   WaitUntil("the message is released", [&] { return undelivered == 0; });
 }

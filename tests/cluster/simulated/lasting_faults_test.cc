@@ -318,7 +318,7 @@ CLUSTER_TEST(ClusterHealthTest, ASubscriberIsDisconnectedIfItsNodeInstallsASnaps
   const std::uint64_t missed = StatusOf(2).log_last_index + 8;
   Isolate(2);
   ResetLinks(0, 2);
-  EXPECT_EQ(Ask(0, "PUBLISH news missed"), "0");
+  Ask(0, "PUBLISH news missed");
   WriteBeyondTheLog(*this, "key");
   WaitUntil("the leader has dropped its log", [&] { return StatusOf(0).log_first_index > missed; });
   Heal();

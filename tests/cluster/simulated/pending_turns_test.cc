@@ -164,5 +164,30 @@ CLUSTER_TEST(PendingTurnsTest, AClientRepeatsAWriteOnTheNextNodeIfItsNodeHasNoLe
   EXPECT_EQ(Ask(2, "GET n"), "\"1\"");
 }
 
+// The thread of a long script could not apply the earlier turn, and all reads would wait for that.
+CLUSTER_TEST(PendingTurnsTest, ALongScriptWaitsUntilTheEarlierTurnsAreApplied) {
+  Form(3);
+  const auto& echoes = ServiceOf(0).metrics.Of(*ServiceOf(0).commands.Find("echo")).calls;
+  for (const int i : {1, 2}) DelayLink(0, i, 50);
+  RespClient writer = Pending(*this, 0, "INCR n");
+  RespClient script =
+      Pending(*this, 0, "EVAL \"for i = 1, 1e6 do end return redis.call('ECHO', 'done')\" 0");
+  RespClient later = Pending(*this, 0, "INCR n");
+  EXPECT_EQ(echoes, 0u);
+  EXPECT_EQ(writer.Read(), "1");
+  EXPECT_EQ(script.Read(), R"("done")");
+  EXPECT_EQ(later.Read(), "2");
+}
+
+CLUSTER_TEST(PendingTurnsTest, AFollowersSlowLogShowsTheTimeInTheLeadersQueue) {
+  Form(3);
+  WaitUntil("the version is known",
+            [&] { return StatusOf(1).version == cluster::kProtocolVersion; });
+  for (const int i : {1, 2}) DelayLink(0, i, 100);
+  const RespClient pending[] = {Pending(*this, 0, "INCR n"), Pending(*this, 0, "INCR n")};
+  EXPECT_EQ(Ask(1, "INCR n"), "3");
+  EXPECT_THAT(Ask(1, "LATENCY DOCTOR"), testing::ContainsRegex("[0-9]{5} us in a queue"));
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test::pending_turns

@@ -55,12 +55,21 @@ auto* ForwardIn(auto& message) {
   return read != nullptr ? &read->forward : std::get_if<Forward>(&message);
 }
 
+// Returns the result that the message carries, or null.
+auto* ResultIn(auto& message) {
+  auto* const read = std::get_if<RemoteReadResult>(&message);
+  return read != nullptr ? &read->result : std::get_if<ForwardResult>(&message);
+}
+
 void EncodeMessageExtensions(Encoder& encoder, const PeerMessage& message) {
   const Forward* const forward = ForwardIn(message);
   if (forward != nullptr && forward->no_touch) encoder(ExtensionTag::kNoTouch);
-  const auto* const result = std::get_if<ForwardResult>(&message);
+  if (forward != nullptr && forward->wants_details)
+    encoder(ExtensionTag::kDetails, *forward->wants_details);
+  const ForwardResult* const result = ResultIn(message);
   if (result != nullptr && !result->tickets.empty())
     encoder(ExtensionTag::kTickets, result->tickets);
+  if (result != nullptr && result->details) encoder(ExtensionTag::kDetails, *result->details);
   const auto* const observe = std::get_if<Observe>(&message);
   if (observe != nullptr && observe->filters) encoder(ExtensionTag::kFilters, *observe->filters);
   const auto* const health = std::get_if<HealthReport>(&message);
@@ -73,8 +82,10 @@ void EncodeMessageExtensions(Encoder& encoder, const PeerMessage& message) {
 
 // Returns false if an extension has invalid content.
 bool DecodeMessageExtensions(Decoder& decoder, PeerMessage& message) {
-  if (Forward* const forward = ForwardIn(message))
+  if (Forward* const forward = ForwardIn(message)) {
     forward->no_touch = decoder.TakeIf(ExtensionTag::kNoTouch);
+    if (decoder.TakeIf(ExtensionTag::kDetails)) decoder(forward->wants_details.emplace());
+  }
   auto* const observe = std::get_if<Observe>(&message);
   if (observe != nullptr && decoder.TakeIf(ExtensionTag::kFilters)) {
     NameFilters& filters = observe->filters.emplace();
@@ -92,10 +103,14 @@ bool DecodeMessageExtensions(Decoder& decoder, PeerMessage& message) {
     decoder(cache->spared);
     return !cache->spared.empty();
   }
-  auto* const result = std::get_if<ForwardResult>(&message);
-  if (result == nullptr || !decoder.TakeIf(ExtensionTag::kTickets)) return true;
-  decoder(result->tickets);
-  return !result->tickets.empty() && result->has_valid_tickets();
+  ForwardResult* const result = ResultIn(message);
+  if (result == nullptr) return true;
+  if (decoder.TakeIf(ExtensionTag::kTickets)) {
+    decoder(result->tickets);
+    if (result->tickets.empty() || !result->has_valid_tickets()) return false;
+  }
+  if (decoder.TakeIf(ExtensionTag::kDetails)) decoder(result->details.emplace());
+  return true;
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "server_base/cluster_control.h"
 #include "server_base/name_filter.h"
 #include "service/command_spec.h"
+#include "service/notify/remote_subscribers.h"
 #include "service/write/wait.h"
 
 namespace beachdb::cluster {
@@ -149,6 +150,8 @@ struct Forward {
   std::optional<Wait> wait = {};
   bool no_loop = false;   // If true, the log entry lists ForwardResult::own_keys.
   bool no_touch = false;  // This extension stands for CLIENT NO-TOUCH.
+  // This extension asks for ForwardResult::details. It is true if they are to have the read keys.
+  std::optional<bool> wants_details = {};
 
   static void Fields(auto& self, auto& visit) {
     visit(self.id, self.term, self.dialect, self.user, self.by_password, self.commands, self.wait,
@@ -425,6 +428,22 @@ struct ClientReply {
   static void Fields(auto& self, auto& visit) { visit(self.number, self.killed); }
 };
 
+// Tells a node the present counts of some subscriptions (see subscriber_exchange.h).
+struct SubscriberReport {
+  static constexpr std::uint32_t kVersion = 4;  // Both nodes need this version.
+
+  std::uint64_t change = 0;  // the number of the sender's latest reported change
+  std::vector<service::SubscriberCount> counts = {};
+
+  static void Fields(auto& self, auto& visit) { visit(self.change, self.counts); }
+};
+
+struct SubscriberReply {
+  std::uint64_t change = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.change); }
+};
+
 // The order is part of the protocol, so NodeReport keeps its place, although it travels only inside
 // a HealthReport. A ForwardResult with no commands means that the leader had no memory for the
 // forward.
@@ -434,7 +453,8 @@ using PeerMessage =
                  Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest,
                  WatchesBegun, CommitNotice, FormingState, RejoinRequest, RejoinReply, ShardFrame,
                  ShardingChange, Observe, Digest, RemoteRead, RemoteReadResult, EndReads,
-                 SleepNotice, SourceSleep, CacheReport, ClientRequest, ClientReply>;
+                 SleepNotice, SourceSleep, CacheReport, ClientRequest, ClientReply,
+                 SubscriberReport, SubscriberReply, service::ReadExpiries>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

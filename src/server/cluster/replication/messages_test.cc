@@ -64,5 +64,27 @@ TEST(PeerMessageTest, AClientRequestMustHaveAKnownActionAndType) {
   }
 }
 
+TEST(PeerMessageTest, DetailsFollowTheUnchangedBytesOfAForwardAndItsResult) {
+  Forward forward;
+  const std::string plain_forward = EncodeMessage(forward);
+  forward.wants_details = true;
+  EXPECT_EQ(EncodeMessage(forward), plain_forward + "\7\1");
+  ForwardResult result{{3, 5}, 1, "b"};
+  const std::string plain_result = EncodeMessage(result);
+  result.details = ForwardDetails{1, 2, 3, 4, {"k"}};
+  EXPECT_EQ(HexEncode(EncodeMessage(result)), HexEncode(plain_result) + "070102030401016b");
+  for (const PeerMessage& message :
+       std::vector<PeerMessage>{forward, RemoteRead{forward}, result, RemoteReadResult{result}}) {
+    const std::string bytes = EncodeMessage(message);
+    EXPECT_EQ(EncodeMessage(DecodeMessage(bytes).value()), bytes);
+  }
+}
+
+TEST(PeerMessageTest, TheReportsOfSubscribersKeepTheirBytes) {
+  const service::Subscription pattern{service::Subscription::Kind::kPattern, "p"};
+  EXPECT_EQ(HexEncode(EncodeMessage(SubscriberReport{7, {{pattern, 2}}})), "24070101017002");
+  EXPECT_EQ(HexEncode(EncodeMessage(SubscriberReply{7})), "2507");
+}
+
 }  // namespace
 }  // namespace beachdb::cluster

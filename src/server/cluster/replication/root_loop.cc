@@ -26,7 +26,8 @@ RootLoop::Parts::Parts(RootLoop& loop, std::unique_ptr<RaftLoop> raft_loop)
       second_cluster(loop.context_, loop.identity_, *loop.transport_, group),
       former(loop.context_, *loop.transport_, group),
       caches(loop.context_, *loop.transport_, *loop.peers_),
-      clients(loop.context_, *loop.transport_) {}
+      clients(loop.context_, *loop.transport_),
+      subscribers(loop.context_, *loop.transport_, *loop.peers_) {}
 
 RootLoop::RootLoop(const NodeContext& context, NodeStatus& status, SharedLinks& shared_links,
                    NodeIdentity identity, PeerSecurity security, std::vector<std::string> seeds)
@@ -111,6 +112,7 @@ void RootLoop::JoinClusterOfPeer() {
 
 void RootLoop::Greet(NodeId peer) {
   if (parts_ == nullptr) return;
+  parts_->subscribers.OnLinkChange(peer);
   parts_->raft->OnLinkUp(peer);
   parts_->raft->SendReport(peer);
 }
@@ -132,7 +134,9 @@ void RootLoop::OnLinkUp(const PeerIdentity& peer) {
 void RootLoop::OnLinkDown(NodeId peer) {
   peers_->NoteLinkDown(peer);
   TellSequencer({PeerEvent::What::kLinkDown, peer});
-  if (parts_ != nullptr) parts_->raft->OnLinkDown(peer);
+  if (parts_ == nullptr) return;
+  parts_->subscribers.OnLinkChange(peer);
+  parts_->raft->OnLinkDown(peer);
 }
 
 void RootLoop::OnChannel(std::unique_ptr<Channel> channel) {
@@ -143,7 +147,7 @@ void RootLoop::OnMessage(NodeId from, std::string_view bytes) {
   peers_->NoteHeard(from, context_.Now());
   if (parts_ == nullptr || context_.shared.failed) return;
   if (IsForSequencer(bytes))
-    return TellSequencer({PeerEvent::What::kMessage, from, std::string(bytes)});
+    return TellSequencer({PeerEvent::What::kMessage, from, std::string(bytes), context_.Now()});
   if (const std::optional<PeerMessage> message = DecodeMessage(bytes))
     return Handle(from, *message);
   context_.logger.Warning("ignoring a malformed message from node " + IdText(from));
@@ -154,6 +158,7 @@ void RootLoop::Handle(NodeId from, const PeerMessage& message) {
   raft.Handle(from, message);
   if (std::holds_alternative<HealthReport>(message)) {
     OnReport(from, *peers_->LatestReport(from));
+    parts_->subscribers.OnHealthReport(from);
   } else if (const auto* join = std::get_if<JoinRequest>(&message)) {
     raft.changes().OnJoin(from, *join);
   } else if (const auto* refusal = std::get_if<ChangeRefusal>(&message)) {
@@ -172,6 +177,12 @@ void RootLoop::Handle(NodeId from, const PeerMessage& message) {
     parts_->clients.OnRequest(from, *request, parts_->group.members());
   } else if (const auto* reply = std::get_if<ClientReply>(&message)) {
     parts_->clients.OnReply(from, *reply);
+  } else if (const auto* counts = std::get_if<SubscriberReport>(&message)) {
+    parts_->subscribers.OnReport(from, *counts);
+  } else if (const auto* confirmed = std::get_if<SubscriberReply>(&message)) {
+    parts_->subscribers.OnReply(from, *confirmed);
+  } else if (const auto* expiries = std::get_if<service::ReadExpiries>(&message)) {
+    parts_->subscribers.OnExpiries(*expiries);
   } else if (const auto* shared = std::get_if<SharedCursor>(&message)) {
     service::Service& service = context_.service;
     service.cursors.Adopt(shared->cursor, std::string(shared->key), service.CursorBytesMax());
@@ -245,6 +256,7 @@ void RootLoop::PublishWithoutCluster() {
 }
 
 void RootLoop::OnInput(LoopInput& input) {
+  parts_->subscribers.Advance();
   parts_->relay.Send(input.messages, parts_->group.members());
   parts_->clients.Advance(input.client_rounds);
   for (std::string& bytes : input.for_leader) {
@@ -286,6 +298,7 @@ void RootLoop::DoPeriodicWork() {
   if (WantsToRejoin()) AskToRejoin();
   parts_->relay.Sweep();
   parts_->caches.SendReports();
+  parts_->subscribers.SendExpiries();
   UpdateTargets();
 }
 

@@ -24,6 +24,7 @@
 #include "replication/node_context.h"
 #include "replication/raft/raft_loop.h"
 #include "replication/shards/shared_links.h"
+#include "replication/subscriber_exchange.h"
 
 namespace beachdb::cluster {
 
@@ -78,6 +79,7 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
     FormerAddresses former;
     CacheExchange caches;
     ClientExchange clients;
+    SubscriberExchange subscribers;
   };
 
   void OnLinkUp(const PeerIdentity& peer) override;

@@ -91,6 +91,7 @@ struct PeerEvent {
   What what = What::kMessage;
   NodeId node = 0;
   std::string bytes = {};
+  std::uint64_t arrived_at = 0;  // when a message has reached this node, in monotonic nanoseconds
 };
 
 struct InstalledSnapshot {

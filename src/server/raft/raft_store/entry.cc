@@ -34,11 +34,17 @@ bool HasTickets(const Entry& entry) {
                              [](const ForwardResult& result) { return !result.tickets.empty(); });
 }
 
+bool HasDetails(const Entry& entry) {
+  return std::ranges::any_of(
+      entry.forwards, [](const ForwardResult& result) { return result.details.has_value(); });
+}
+
 // Returns the oldest version that can hold the entry, which is the only one that the decoders
 // accept. The entries that end a shard have no other content than the date of a seal, and always
 // have version 2.
 std::uint32_t VersionOfEntry(const Entry& entry) {
   if (entry.seal || entry.empties_root) return kShardsVersion;
+  if (HasDetails(entry)) return kDetailsVersion;
   if (HasTickets(entry)) return kReceiptsVersion;
   if (entry.date_ms != 0) return kDatesVersion;
   return entry.watched.empty() && entry.cleaned.empty() ? kFirstVersion : kShardsVersion;
@@ -50,6 +56,9 @@ void EncodeEntryExtensions(Encoder& encoder, const Entry& entry) {
     for (const ForwardResult& result : entry.forwards) encoder(result.tickets);
   }
   if (entry.date_ms != 0) encoder(ExtensionTag::kDate, entry.date_ms);
+  if (!HasDetails(entry)) return;
+  encoder(ExtensionTag::kDetails);
+  for (const ForwardResult& result : entry.forwards) encoder(result.details);
 }
 
 bool DecodeEntryTickets(Decoder& decoder, Entry& entry) {
@@ -65,6 +74,12 @@ bool DecodeEntryDate(Decoder& decoder, Entry& entry) {
   return entry.date_ms != 0;
 }
 
+bool DecodeEntryDetails(Decoder& decoder, Entry& entry) {
+  if (!decoder.TakeIf(ExtensionTag::kDetails)) return true;
+  for (ForwardResult& result : entry.forwards) decoder(result.details);
+  return HasDetails(entry);
+}
+
 bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
   decoder(entry);
   if (version < 2) return true;
@@ -76,7 +91,8 @@ bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
   if (version > kShardsVersion) {
     decoder(entry.cleaned);
     return std::ranges::is_sorted(entry.cleaned) && DecodeEntryTickets(decoder, entry) &&
-           DecodeEntryDate(decoder, entry) && VersionOfEntry(entry) == version;
+           DecodeEntryDate(decoder, entry) && DecodeEntryDetails(decoder, entry) &&
+           VersionOfEntry(entry) == version;
   }
   if (decoder.rest().empty()) return !entry.watched.empty();
   decoder(entry.seal, entry.empties_root);
@@ -146,7 +162,7 @@ Result<Membership> DecodeMembers(std::string_view payload) {
 Result<ShardLife> LifeAfter(const LogEntry& entry, ShardLife before) {
   const std::string_view payload = *entry.payload;
   if (entry.kind != EntryKind::kData || payload.empty() || payload.front() == kFirstVersion ||
-      payload.front() == kReceiptsVersion)
+      payload.front() == kReceiptsVersion || payload.front() == kDetailsVersion)
     return before;
   ASSIGN_OR_RETURN(const Entry content, DecodeEntry(payload));
   if (content.empties_root) return ShardLife::kRetired;

@@ -37,7 +37,8 @@ enum class ExtensionTag : std::uint8_t {
   kDate = 3,
   kNoTouch = 4,
   kOptions = 5,
-  kSparedSizes = 6
+  kSparedSizes = 6,
+  kDetails = 7
 };
 
 // Identifies one attempt to forward a pipeline to the leader.
@@ -46,6 +47,22 @@ struct ForwardId {
   std::uint64_t sequence = 0;
 
   static void Fields(auto& self, auto& visit) { visit(self.process, self.sequence); }
+};
+
+// What the client's node cannot know about the commands that another node has run for it.
+struct ForwardDetails {
+  // The times are in microseconds.
+  std::uint64_t queued = 0;
+  std::uint64_t slowest_command = 0;  // its position in the forward
+  std::uint64_t slowest = 0;
+  std::uint64_t others = 0;  // the time of all other commands
+  // For a tracking client, the stored keys that the commands have read but do not name. An empty
+  // key stands for all keys.
+  std::vector<std::string_view> read_keys = {};
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.queued, self.slowest_command, self.slowest, self.others, self.read_keys);
+  }
 };
 
 // The result of the forwarded commands that one turn of the leader's sequencer has run.
@@ -70,6 +87,8 @@ struct ForwardResult {
   // The tickets of `replies`, which are omitted together with them. They are encoded in an
   // extension.
   std::vector<ReceiptTicket> tickets = {};
+  // This extension is omitted together with the replies, and if it has nothing of interest.
+  std::optional<ForwardDetails> details = {};
 
   bool has_valid_tickets() const;
 

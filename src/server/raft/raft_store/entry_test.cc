@@ -81,7 +81,7 @@ TEST(RaftEntryTest, TicketsNeedVersion3AndStayWithTheirForward) {
   EXPECT_FALSE(DecodeEntry(payload + '\2').ok()) << "an unknown extension must not be skipped";
 }
 
-TEST(RaftEntryTest, TheDateIsTheLastExtensionAndASealKeepsItsVersion) {
+TEST(RaftEntryTest, TheDateIsAnExtensionAndASealKeepsItsVersion) {
   EXPECT_EQ(HexEncode(*EncodeEntry({.time_ms = 5, .date_ms = 9})), "0305000000000000000309");
   const Entry sealing{.seal = Seal{Layout{std::string(16, 'h')}, 2, 3}};
   for (Entry entry : {Entry(), EntryWithTicket(), sealing}) {
@@ -92,6 +92,17 @@ TEST(RaftEntryTest, TheDateIsTheLastExtensionAndASealKeepsItsVersion) {
               entry.seal ? ShardLife::kSealed : ShardLife::kOpen);
     EXPECT_FALSE(DecodeEntry(payload->substr(0, payload->size() - 1) + '\0').ok());
   }
+}
+
+TEST(RaftEntryTest, DetailsNeedVersion4AndStayWithTheirForward) {
+  Entry entry = EntryWithTicket();
+  const std::string plain = *EncodeEntry(entry);
+  entry.forwards.back().details = ForwardDetails{1, 2, 3, 4, {"k"}};
+  const std::string payload = *EncodeEntry(entry);
+  EXPECT_EQ(HexEncode(payload), "04" + HexEncode(plain.substr(1)) + "0700010102030401016b");
+  EXPECT_EQ(*EncodeEntry(DecodeEntry(payload).value()), payload);
+  EXPECT_FALSE(DecodeEntry('\3' + payload.substr(1)).ok());
+  EXPECT_FALSE(DecodeEntry(plain + '\7' + '\0' + '\0').ok()) << "an empty extension is omitted";
 }
 
 TEST(RaftEntryTest, AnInvalidTicketOrOneWithoutItsReplyIsCorruption) {

@@ -91,12 +91,14 @@ std::string KeyspaceLines(const Call& call) {
   return lines;
 }
 
-std::string CommandLines(const Metrics& metrics) {
+std::string CommandLines(const Metrics& metrics, bool in_cluster) {
   std::string lines;
   for (const CommandSpec& spec : BuiltinCommands().all()) {
     const auto [calls, rejected, failed, nanos] = CommandCountsSinceReset(metrics, spec);
     const std::uint64_t micros = nanos / 1000;
-    if (calls + rejected == 0) continue;
+    // The client's node counts the call, but the node that has run the command counts its time.
+    const bool is_internal = spec.has(kServerOnly) || spec.name == "beach.sweep";
+    if (calls + rejected == 0 && (micros == 0 || is_internal || !in_cluster)) continue;
     lines += fmt::format(
         "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
         spec.name, calls, micros,
@@ -231,7 +233,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
   }
   if (section == "Modules") return ModuleLines();
   if (section == "Engine") return EngineLines(service, stats);
-  if (section == "Commandstats") return CommandLines(service.metrics);
+  if (section == "Commandstats") return CommandLines(service.metrics, service.cluster != nullptr);
   return section == "Keyspace" ? KeyspaceLines(call) : "";
 }
 

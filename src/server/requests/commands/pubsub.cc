@@ -1,9 +1,11 @@
-// Implements publish/subscribe among the clients of one server. A message is delivered only after
-// the batch that contains its PUBLISH has committed, so a subscriber that receives it can read
-// every write that preceded it.
+// Implements publish/subscribe among the clients of a server or a cluster. A message is delivered
+// only after the batch that contains its PUBLISH has committed, so a subscriber that receives it
+// can read every write that preceded it.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/try.h"
@@ -113,6 +115,11 @@ Status Publish(Call& call) {
       call.args[1].size() + std::min(call.args[2].size(), Message::kCopiedBytesMax);
   RETURN_IF_ERROR(call.Spend(call.work() - before + receivers * (kDeliveryWork + copied)));
   RETURN_IF_ERROR(call.Reserve(audiences.size() * sizeof(Broadcast::Delivery)));
+  if (call.service.cluster != nullptr) {
+    receivers += call.service.remote_subscribers.CountReceivers(call.args[1], is_sharded,
+                                                                call.work(), call.work_max());
+    RETURN_IF_ERROR(call.Spend(kEntryWork));  // This fails if the search has ended early.
+  }
   call.reply.Integer(static_cast<std::int64_t>(receivers));
   return call.Write({.what = Change::What::kPublish,
                      .key = call.args[1],
@@ -120,15 +127,47 @@ Status Publish(Call& call) {
                      .is_sharded = is_sharded});
 }
 
+// A client of Redis Cluster adds up the replies of all nodes.
+bool CountsOtherNodes(const Call& call) {
+  return call.service.cluster != nullptr && !call.in_redis_cluster_mode();
+}
+
+// Returns the first subscription from `first` on that PUBSUB reports, if it has the same kind.
+std::optional<Subscription> SubscriptionFrom(const Call& call, const Subscription& first) {
+  std::optional<Subscription> least = call.service.channels.From(first);
+  if (CountsOtherNodes(call)) {
+    std::optional<Subscription> remote = call.service.remote_subscribers.From(first);
+    if (remote && (!least || *remote < *least)) least = std::move(remote);
+  }
+  return least && least->kind == first.kind ? least : std::nullopt;
+}
+
+class CountPatterns final : public Task {
+ public:
+  Result<bool> Run(Call& call) override {
+    while (const auto at = SubscriptionFrom(call, next_)) {
+      RETURN_IF_ERROR(call.Spend(kEntryWork + at->name.size()));
+      ++count_;
+      next_.name = at->name + '\0';
+      if (call.ShouldYield()) return false;
+    }
+    call.reply.Integer(count_);
+    return true;
+  }
+
+ private:
+  Subscription next_{Subscription::Kind::kPattern};
+  std::int64_t count_ = 0;
+};
+
 class ListChannels final : public Task {
  public:
   ListChannels(const Call& call, Subscription::Kind kind, std::string_view pattern)
       : glob_(pattern), mark_(call.reply.mark()), next_{kind} {}
 
   Result<bool> Run(Call& call) override {
-    const Channels& channels = call.service.channels;
-    for (auto at = channels.From(next_); at && at->kind == next_.kind && !call.reply_unwanted();
-         at = channels.From(next_)) {
+    for (auto at = SubscriptionFrom(call, next_); at && !call.reply_unwanted();
+         at = SubscriptionFrom(call, next_)) {
       RETURN_IF_ERROR(call.Spend(kEntryWork + at->name.size()));
       const std::optional<bool> matches = glob_.Matches(call, at->name);
       if (!matches) return false;
@@ -155,7 +194,10 @@ Status Pubsub(Call& call) {
   const Channels& channels = call.service.channels;
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "help") return ReplyHelp(call);
-  if (subcommand == "numpat") return call.ReplyInteger(channels.CountDistinct(kPattern));
+  if (subcommand == "numpat") {
+    return CountsOtherNodes(call) ? call.RunInSlices(std::make_unique<CountPatterns>())
+                                  : call.ReplyInteger(channels.CountDistinct(kPattern));
+  }
   const Subscription::Kind kind = subcommand.starts_with("shard") ? kShardChannel : kChannel;
   if (subcommand.ends_with("channels")) {
     if (call.args.size() > 3) return call.NoSubcommand();
@@ -166,7 +208,10 @@ Status Pubsub(Call& call) {
   call.reply.Array(2 * (call.args.size() - 2));
   for (const std::string_view name : call.args.subspan(2)) {
     RETURN_IF_ERROR(call.user().CheckChannel(Right::kRead, name));
-    call.reply.Bytes(name).Integer(channels.CountOf({kind, std::string(name)}));
+    const Subscription channel{kind, std::string(name)};
+    const std::uint64_t remote =
+        CountsOtherNodes(call) ? call.service.remote_subscribers.CountOf(channel) : 0;
+    call.reply.Bytes(name).Integer(static_cast<std::int64_t>(channels.CountOf(channel) + remote));
   }
   return OkStatus();
 }

@@ -71,22 +71,6 @@ bool IsExtendedMetadata(const Result<Found>& value) {
   return value.ok() && *value && (*value)->is_metadata && types::HasExtensions((*value)->bytes);
 }
 
-// Tells client-side caching when a key that the command has read expires.
-void NoteExpiryOfRead(const Call& call, std::string_view key, std::uint64_t expires_at_ms) {
-  Pipeline& pipeline = call.pipeline;
-  if (call.service.tracking->has_prefixes() && IsCacheable(*call.command.spec))
-    call.service.tracking->NoteExpiryUnderPrefixes(key, expires_at_ms);
-  if ((pipeline.client.tracker == nullptr && !pipeline.is_forwarded()) ||
-      !IsCacheable(*call.command.spec))
-    return;
-  if (pipeline.client.tracker != nullptr) {
-    call.service.tracking->NoteExpiry(*pipeline.client.tracker, key, expires_at_ms);
-  } else if (pipeline.outcome.first_expiry_ms == 0 ||
-             expires_at_ms < pipeline.outcome.first_expiry_ms) {
-    pipeline.outcome.first_expiry_ms = expires_at_ms;
-  }
-}
-
 // Shows a script's command to the monitors. That happens with the commit, because the script may be
 // undone and run again. The command is omitted if memory is scarce.
 void ShowScriptCommand(const Call& script, const CommandSpec& spec, Arguments args, int database) {
@@ -218,10 +202,9 @@ Status Call::RunNested(const CommandSpec& spec, Arguments nested_args, std::uint
     if (const Status fits = CheckKey(database, nested_args[i]); !fits.ok())
       return EnclosedLimit(fits.error());
     RETURN_IF_ERROR(CheckKeyRight(user(), spec, i, nested_args[i]));
-    if (pipeline.client.tracker != nullptr && IsCacheable(spec)) {
-      RETURN_IF_ERROR(Spend(4 * kEntryWork));
-      service.tracking->NoteRead(*pipeline.client.tracker, StoredKey(database, nested_args[i]));
-    }
+    if ((pipeline.client.tracker != nullptr || pipeline.origin.wants_read_keys) &&
+        IsCacheable(spec))
+      RETURN_IF_ERROR(TrackUnnamedKey(*this, StoredKey(database, nested_args[i])));
     if (PrefixOf(database, nested_args[i]).empty()) continue;
     if (stored_args.empty()) stored_args.assign(nested_args.begin(), nested_args.end());
     stored_args[i] = stored_keys.emplace_front(StoredKey(database, nested_args[i]));

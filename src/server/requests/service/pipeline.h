@@ -247,6 +247,8 @@ class Pipeline {
     std::uint64_t link = 0;  // the leader's number for the link on which the forward arrived
     // With NOLOOP, this number marks the pipeline's changes. It differs from all connection IDs.
     std::uint64_t writer = 0;
+    bool wants_details = false;    // The result is to have the times of the commands.
+    bool wants_read_keys = false;  // The client tracks keys (see Outcome::read_keys).
   } origin;
   std::uint64_t forward_sequence = 0;  // on a follower, the number of the latest forward
 
@@ -286,6 +288,9 @@ class Pipeline {
     // The earliest expiry time of the keys that the commands have read on the cluster's leader, or
     // 0. It is set only if the commands were forwarded.
     std::uint64_t first_expiry_ms = 0;
+    // For forwarded commands of a tracking client, the stored keys that they have read but do not
+    // name. An empty key stands for all keys.
+    std::vector<std::string> read_keys = {};
     // For Route::kPassword, the user whose password was verified, or null if verification failed.
     UserRef verified;
     std::vector<ReceiptTicket> tickets;  // for the receipts of the answered commands

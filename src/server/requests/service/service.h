@@ -22,6 +22,7 @@
 #include "service/limits/budget.h"
 #include "service/notify/broadcast.h"
 #include "service/notify/channels.h"
+#include "service/notify/remote_subscribers.h"
 #include "service/session/clients.h"
 #include "service/session/cursors.h"
 #include "service/session/pause.h"
@@ -167,6 +168,7 @@ struct Service {
   // The number of this server's own clients that are paused, or are blocked here or on a leader.
   RelaxedAtomic blocked_clients;
   Channels channels;
+  RemoteSubscribers remote_subscribers{memory};
   RelaxedAtomic broadcasts_pending;
   RelaxedAtomic undelivered_bytes;  // of the pub/sub messages in those broadcasts
   RelaxedAtomic stale_readers;      // the number of connections that have sent READONLY

@@ -16,20 +16,21 @@ using service::Special;
 ForwardResult RecordOf(const service::Pipeline& pipeline) {
   // Small replies are logged, so that the client gets them even if the leader dies. The effect of a
   // SELECT inside a transaction is known only after the commit, so it needs the leader's reply.
-  constexpr std::size_t kLoggedReplyBytesMax = 8u << 10;  // including their tickets
+  constexpr std::size_t kLoggedReplyBytesMax = 8u << 10;  // including their tickets and read keys
   constexpr std::size_t kTicketOverheadBytes = 20;
   const auto selects = [](const service::Command& command) {
     return command.spec != nullptr && command.spec->is(Special::kSelect);
   };
-  ForwardResult record{{pipeline.origin.process, pipeline.origin.sequence}, pipeline.next};
-  record.first_expiry_ms = pipeline.outcome.first_expiry_ms;
+  ForwardResult record = ResultOf(pipeline);
+  record.selected.reset();
   std::size_t bytes = pipeline.replies.size();
-  for (const ReceiptTicket& ticket : pipeline.outcome.tickets)
+  for (const ReceiptTicket& ticket : record.tickets)
     bytes += ticket.queue.size() + kTicketOverheadBytes;
-  if (bytes <= kLoggedReplyBytesMax &&
-      std::none_of(pipeline.commands().begin(), pipeline.commands().end(), selects)) {
-    record.replies = pipeline.replies;
-    record.tickets = pipeline.outcome.tickets;
+  for (const std::string& key : pipeline.outcome.read_keys) bytes += key.size() + 1;
+  if (bytes > kLoggedReplyBytesMax || std::ranges::any_of(pipeline.commands(), selects)) {
+    record.replies.reset();
+    record.tickets.clear();
+    record.details.reset();
   }
   return record;
 }
@@ -108,7 +109,7 @@ std::shared_ptr<service::Watch> ForwardReceiver::WatchFor(Origin& origin, const 
   return watch;
 }
 
-void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
+void ForwardReceiver::OnForward(NodeId from, const Forward& forward, std::uint64_t arrived_at) {
   // The sender of a forward for another term finds out from the log that it has not run.
   if (term_ == 0 || forward.term != term_) return;
   Origin& origin = origins_[from];
@@ -126,6 +127,7 @@ void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
   // A shard's replica may be deleted while a pool performs the pipeline's cold read.
   if (context_.shard.layout) pipeline->SetShard(context_.shard.shared_from_this());
   pipeline->route = service::Route::kWrite;
+  pipeline->timing.sent = arrived_at;
   pipeline->client.dialect = forward.dialect;
   const auto watch_of = [&](const Forward::Item& item) { return WatchFor(origin, forward, item); };
   if (!FillPipeline(context_.service, *pipeline, forward, watch_of).ok()) return Reply(*pipeline);
@@ -212,6 +214,14 @@ void ForwardReceiver::Reply(const service::Pipeline& pipeline) {
   if (pipeline.wait.command != service::Wait::kNoCommand)
     origins_[pipeline.origin.node].waits.erase(pipeline.origin.sequence);
   const NodeId node = pipeline.origin.node;
+  // The command has delayed the writes of all nodes, so an operator may look for it here.
+  service::Service& service = context_.service;
+  if (pipeline.timing.slowest_nanos > service.settings.slow_request && node != context_.id) {
+    const std::uint64_t now = context_.Now();
+    service.slow_log.Add(pipeline, pipeline.timing.slowest, service::TimeBreakdown(pipeline, now),
+                         {.address = "node:" + IdText(node)}, now - pipeline.timing.sent,
+                         service::SlowLogSecond(service));
+  }
   output_.to_loop.messages.push_back(
       ChargedMessage(node, ResultOf(pipeline), context_.service.memory, origins_[node].memory));
 }

@@ -27,7 +27,7 @@ class ForwardReceiver {
   // or 0 if it does not lead.
   void Reset(std::uint64_t term);
 
-  void OnForward(NodeId from, const Forward& forward);
+  void OnForward(NodeId from, const Forward& forward, std::uint64_t arrived_at);
   // `last_proposal` is the number of the sequencer's latest proposal.
   void OnFence(NodeId from, const Fence& fence, std::uint64_t last_proposal);
   void OnEndWatches(NodeId from, const EndWatches& ended);

@@ -1,8 +1,11 @@
 #include "replication/forwarding/forwarded_pipeline.h"
 
+#include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/try.h"
 #include "service/errors.h"
@@ -32,6 +35,24 @@ Result<const service::CommandSpec*> SpecOf(const service::Service& service, serv
     return service::InvalidArgument("the cluster's leader does not know this command; upgrade it");
   RETURN_IF_ERROR(spec->CheckArity(item.args));
   return spec;
+}
+
+std::optional<ForwardDetails> DetailsOf(const service::Pipeline& pipeline) {
+  // Shorter times would only make every entry longer.
+  constexpr std::uint64_t kReportedNanosMin = kMillisecond;
+  const service::Pipeline::Timing& timing = pipeline.timing;
+  const std::vector<std::string>& keys = pipeline.outcome.read_keys;
+  if (!pipeline.origin.wants_details || pipeline.next == 0 ||
+      (keys.empty() && timing.run < timing.sent + kReportedNanosMin))
+    return std::nullopt;
+  const auto micros = [](std::uint64_t from, std::uint64_t to) {
+    return (to - std::min(from, to)) / 1000;
+  };
+  return ForwardDetails{.queued = micros(timing.sent, timing.taken),
+                        .slowest_command = timing.slowest,
+                        .slowest = timing.slowest_nanos / 1000,
+                        .others = micros(timing.taken + timing.slowest_nanos, timing.run),
+                        .read_keys = {keys.begin(), keys.end()}};
 }
 
 }  // namespace
@@ -76,6 +97,8 @@ Status FillPipeline(const service::Service& service, service::Pipeline& pipeline
   }
   pipeline.Account();
   pipeline.client.no_touch = forward.no_touch;
+  pipeline.origin.wants_details = forward.wants_details.has_value();
+  pipeline.origin.wants_read_keys = forward.wants_details.value_or(false);
 
   // This node checks the rights again, against its own users.
   service::Login& login = pipeline.client.login;
@@ -97,9 +120,22 @@ ForwardResult ResultOf(const service::Pipeline& pipeline) {
       {pipeline.origin.process, pipeline.origin.sequence}, pipeline.next, pipeline.replies};
   result.first_expiry_ms = pipeline.outcome.first_expiry_ms;
   result.tickets = pipeline.outcome.tickets;
+  result.details = DetailsOf(pipeline);
   if (pipeline.outcome.selected)
     result.selected = {pipeline.outcome.selected->command, pipeline.outcome.selected->database};
   return result;
+}
+
+void TakeDetails(const ForwardResult& result, service::Pipeline& pipeline) {
+  if (!result.details) return;
+  const ForwardDetails& details = *result.details;
+  pipeline.outcome.read_keys.assign(details.read_keys.begin(), details.read_keys.end());
+  service::Pipeline::Timing& timing = pipeline.timing;
+  timing.slowest =
+      std::min(pipeline.next + details.slowest_command, pipeline.commands().size() - 1);
+  timing.slowest_nanos = details.slowest * 1000;
+  timing.taken += details.queued * 1000;
+  timing.run = timing.taken + timing.slowest_nanos + details.others * 1000;
 }
 
 OutgoingMessage ChargedMessage(NodeId to, const PeerMessage& message, service::Budget& budget,

@@ -23,6 +23,8 @@ Status FillPipeline(const service::Service& service, service::Pipeline& pipeline
 
 // Returns the result of the commands that have run. Its replies point into the pipeline.
 ForwardResult ResultOf(const service::Pipeline& pipeline);
+// Gives the details of a result to the pipeline on the client's node, before its `next` advances.
+void TakeDetails(const ForwardResult& result, service::Pipeline& pipeline);
 
 // Encodes a message, and charges a large one to `owner` until the link has sent it.
 OutgoingMessage ChargedMessage(NodeId to, const PeerMessage& message, service::Budget& budget,

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "replication/forwarding/forwarded_pipeline.h"
 #include "service/errors.h"
 #include "service/jobs/receipt_requests.h"
 #include "service/keyspace.h"
@@ -61,6 +62,8 @@ Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint6
                     is_lost || wait.has_begun, wait.wanted.memo};
   forward.no_loop = pipeline->client.no_loop;
   forward.no_touch = pipeline->client.no_touch;
+  if (pipeline->shard->service.cluster->status()->version >= kDetailsVersion)
+    forward.wants_details = pipeline->client.tracker != nullptr;
   return forward;
 }
 
@@ -113,7 +116,10 @@ void Forwarder::EndWaitOnLeader(std::uint64_t sequence, const Sent& sent, servic
 void Forwarder::Answer(Sent& sent) const {
   // The time of a wait does not count as the command's latency.
   service::Pipeline::Timing& timing = sent.pipeline->timing;
-  if (sent.blocked != nullptr) timing.sent = timing.taken = timing.run = context_.Now();
+  if (sent.blocked != nullptr) {
+    timing.sent = timing.taken = timing.run = context_.Now();
+    timing.slowest_nanos = 0;
+  }
   sent.blocked.reset();
   sent.pipeline->evaluation.work_class = service::WorkClass::kShort;
   sent.pipeline->Account();
@@ -186,6 +192,7 @@ void Forwarder::OnResult(const ForwardResult& result, Source source) {
     if (result.selected && result.selected->database < service::kDatabases)
       pipeline.outcome.selected = {pipeline.next + result.selected->command,
                                    result.selected->database};
+    TakeDetails(result, pipeline);
     pipeline.next += commands;
   } else {
     sent.recorded_commands = commands;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replication/forwarding/forwarded_pipeline.h"
+
 namespace beachdb::cluster {
 
 void RemoteReader::Send(service::PipelineRef pipeline, NodeId to) {
@@ -37,11 +39,12 @@ void RemoteReader::OnResult(NodeId from, const RemoteReadResult& answer) {
   } else {
     pipeline.replies += replies;
     pipeline.outcome.first_expiry_ms = result.first_expiry_ms;
+    TakeDetails(result, pipeline);
     pipeline.next += commands;
   }
   pipeline.routing.served_by = from;
   pipeline.evaluation.work_class = service::WorkClass::kShort;
-  pipeline.timing.run = context_.Now();
+  if (!result.details) pipeline.timing.run = context_.Now();
   pipeline.Account();
   output_.answered->push_back(std::move(found->second.pipeline));
   sent_.erase(found);

@@ -158,7 +158,8 @@ void Replica::Receive(LinkEvent event) {
         [&told](SequencerInput& input) { input.peer_events.push_back(std::move(told)); });
   };
   if (event.what == What::kFrame && event.generation == 0 && IsForSequencer(event.bytes))
-    return tell_sequencer({PeerEvent::What::kMessage, event.node, std::move(event.bytes)});
+    return tell_sequencer(
+        {PeerEvent::What::kMessage, event.node, std::move(event.bytes), context().Now()});
   if (event.what == What::kLinkUp) tell_sequencer({PeerEvent::What::kLinkUp, event.node});
   if (event.what == What::kLinkDown) tell_sequencer({PeerEvent::What::kLinkDown, event.node});
   // Raft and the observers repeat their requests, so those must not pile up for a loop that hangs.

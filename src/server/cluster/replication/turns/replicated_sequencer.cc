@@ -127,6 +127,7 @@ void ReplicatedSequencer::SetLeadership(Leadership leadership) {
   const std::uint64_t own_term = leadership.leader == context_.id ? leadership.term : 0;
   turns_.SetTerm(own_term);
   shard_.leads = own_term != 0;
+  shard_.scripts.reset();  // The variables of libraries lack the calls of other leaders.
   receiver_.Reset(is_sealed_ ? 0 : own_term);
   watches_.NoteLeaderHasForgotten();
   TakeBackRunnable();
@@ -169,7 +170,7 @@ void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
   if (!message) {
     context_.logger.Warning("ignoring a malformed message from node " + IdText(event.node));
   } else if (const auto* forward = std::get_if<Forward>(&*message)) {
-    receiver_.OnForward(event.node, *forward);
+    receiver_.OnForward(event.node, *forward, event.arrived_at);
   } else if (const auto* fence = std::get_if<Fence>(&*message)) {
     receiver_.OnFence(event.node, *fence, turns_.last_number());
   } else if (const auto* ended = std::get_if<EndWatches>(&*message)) {

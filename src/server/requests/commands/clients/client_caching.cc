@@ -152,9 +152,11 @@ Status SetClientTracking(Call& call) {
     session.tracking = std::make_unique<ClientTracking>(call.service, session.id(),
                                                         session.memory(), options.broadcast);
   }
-  Status configured = session.tracking->Configure(std::move(options));
-  if (!configured.ok() && is_new) session.tracking.reset();
-  return configured.ok() ? call.ReplyOk() : configured;
+  const Result<std::uint64_t> change = session.tracking->Configure(std::move(options));
+  if (!change.ok() && is_new) session.tracking.reset();
+  RETURN_IF_ERROR(change);
+  session.AwaitChange(*change);
+  return call.ReplyOk();
 }
 
 Status SetClientCaching(Call& call) {

@@ -20,6 +20,7 @@
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/eviction/key_uses.h"
+#include "service/notify/client_tracking.h"
 #include "types/hash/hash.h"
 #include "types/list/list.h"
 #include "types/set/set.h"
@@ -62,8 +63,10 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
   if (PrefixOf(call.command.database, name).size() + name.size() > kMaxKeySize)
     return OptionalText();
   ASSIGN_OR_RETURN(const std::string key, AdmitKey(call, name, Right::kRead));
+  if (IsCacheable(*call.command.spec)) RETURN_IF_ERROR(TrackUnnamedKey(call, key));
   ASSIGN_OR_RETURN(const Found stored, call.Find(key));
   if (stored) NoteKeyRead(call, key);
+  if (stored && stored->expires_at_ms != 0) NoteExpiryOfRead(call, key, stored->expires_at_ms);
   StringReader reader(call);
   ASSIGN_OR_RETURN(const Found found, field.empty() ? reader.Resolve(key, stored) : stored);
   call.CountRead(found);

@@ -1,12 +1,54 @@
 #include "service/notify/client_tracking.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/try.h"
 #include "protocol/reply.h"
+#include "service/call.h"
 #include "service/limits/work.h"
 
 namespace beachdb::service {
+
+Status TrackUnnamedKey(Call& call, std::string_view stored) {
+  constexpr std::size_t kReportedKeysMax = 256, kReportedKeyBytesMax = 1024;
+  Pipeline& pipeline = call.pipeline;
+  if (pipeline.client.tracker == nullptr && !pipeline.origin.wants_read_keys) return OkStatus();
+  RETURN_IF_ERROR(call.Spend(4 * kEntryWork + call.args.size()));
+  if (pipeline.client.tracker != nullptr) {
+    call.service.tracking->NoteRead(*pipeline.client.tracker, stored);
+    return OkStatus();
+  }
+  const KeyIndexes named = call.command.spec->KeysOf(call.args);
+  for (std::size_t i = named.Front(); i != 0; i = named.After(i)) {
+    if (call.args[i] == stored) return OkStatus();
+  }
+  std::vector<std::string>& keys = pipeline.outcome.read_keys;
+  if (!keys.empty() && keys.front().empty()) return OkStatus();
+  if (keys.size() == kReportedKeysMax || stored.size() > kReportedKeyBytesMax) {
+    keys = {""};
+  } else if (std::ranges::find(keys, stored) == keys.end()) {
+    keys.emplace_back(stored);
+  }
+  return OkStatus();
+}
+
+void NoteExpiryOfRead(const Call& call, std::string_view key, std::uint64_t expires_at_ms) {
+  Pipeline& pipeline = call.pipeline;
+  if (call.service.tracking->has_prefixes() && IsCacheable(*call.command.spec))
+    call.service.tracking->NoteExpiryUnderPrefixes(key, expires_at_ms);
+  if (call.service.remote_subscribers.has_prefixes() && IsCacheable(*call.command.spec))
+    call.service.remote_subscribers.NoteExpiry(key, expires_at_ms);
+  if ((pipeline.client.tracker == nullptr && !pipeline.is_forwarded()) ||
+      !IsCacheable(*call.command.spec))
+    return;
+  if (pipeline.client.tracker != nullptr) {
+    call.service.tracking->NoteExpiry(*pipeline.client.tracker, key, expires_at_ms);
+  } else if (pipeline.outcome.first_expiry_ms == 0 ||
+             expires_at_ms < pipeline.outcome.first_expiry_ms) {
+    pipeline.outcome.first_expiry_ms = expires_at_ms;
+  }
+}
 
 ClientTracking::ClientTracking(Service& service, std::uint64_t connection,
                                std::shared_ptr<ConnectionMemory> memory, bool broadcast)
@@ -17,10 +59,12 @@ ClientTracking::ClientTracking(Service& service, std::uint64_t connection,
 
 ClientTracking::~ClientTracking() {
   service_.tracking->Remove(*tracker_, options_->prefixes);
+  for (const std::string& prefix : options_->prefixes)
+    service_.channels.Remove({Subscription::Kind::kCachedPrefix, prefix}, connection_);
   service_.clients.Update(connection_, [](ClientInfo& info) { info.tracking.reset(); });
 }
 
-Status ClientTracking::Configure(TrackingOptions options) {
+Result<std::uint64_t> ClientTracking::Configure(TrackingOptions options) {
   constexpr std::size_t kPrefixBytes = 256;
   std::size_t bytes = 0;
   for (const std::string& prefix : options.prefixes) {
@@ -28,11 +72,17 @@ Status ClientTracking::Configure(TrackingOptions options) {
   }
   if (bytes > 0) RETURN_IF_ERROR(prefixes_charge_.Grow(bytes));
   service_.tracking->Add(*tracker_, options.no_loop, options.prefixes);
+  std::uint64_t change = 0;
+  for (const std::string& prefix : options.prefixes) {
+    if (service_.cluster != nullptr)
+      change =
+          service_.channels.Add({Subscription::Kind::kCachedPrefix, prefix}, connection_).change;
+  }
   options.prefixes.insert(options_->prefixes.begin(), options_->prefixes.end());
   options_ = std::make_shared<const TrackingOptions>(std::move(options));
   has_caching_command = false;
   service_.clients.Update(connection_, [this](ClientInfo& info) { info.tracking = options_; });
-  return OkStatus();
+  return change;
 }
 
 template <typename Visit>
@@ -78,6 +128,13 @@ void ClientTracking::AfterRun(Pipeline& pipeline, std::size_t from) {
   const std::uint64_t expires_at_ms = std::exchange(pipeline.outcome.first_expiry_ms, 0);
   if (pipeline.client.tracker == nullptr) return;
   Tracking& tracking = *service_.tracking;
+  // A write may have come between the read on the other node and a new registration. The key stays
+  // registered after this invalidation, so the client can keep the result of its next read.
+  for (const std::string& key : std::exchange(pipeline.outcome.read_keys, {})) {
+    if (key.empty()) return tracking.InvalidateAllFor(*tracker_);
+    if (tracking.NoteRead(*tracker_, key)) tracking.InvalidateKeyFor(*tracker_, key);
+    if (expires_at_ms != 0) tracking.NoteExpiry(*tracker_, key, expires_at_ms);
+  }
   if (pipeline.WaitMsAt(from)) {
     VisitReadKeys(pipeline, from, pipeline.next,
                   [&](std::string_view key) { tracking.InvalidateKeyFor(*tracker_, key); });

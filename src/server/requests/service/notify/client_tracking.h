@@ -44,6 +44,12 @@ inline bool IsCacheable(const CommandSpec& spec) {
   return !spec.writes() && !spec.has(kScripting) && !spec.is(Special::kWatch);
 }
 
+// Registers a stored key that a script or a pattern of SORT_RO is about to read, if the client
+// tracks keys. If the client is on another node, the key goes back with the reply.
+Status TrackUnnamedKey(Call& call, std::string_view stored);
+// Tells client-side caching when a key that the command has read expires.
+void NoteExpiryOfRead(const Call& call, std::string_view key, std::uint64_t expires_at_ms);
+
 class ClientTracking {
  public:
   // Creates the state of a connection. Tracking begins with the first successful Configure.
@@ -54,8 +60,9 @@ class ClientTracking {
   ~ClientTracking();
 
   // Replaces the options, but keeps the earlier prefixes. Returns TRYAGAIN, and changes nothing, if
-  // the new prefixes do not fit into the memory budget.
-  Status Configure(TrackingOptions options);
+  // the new prefixes do not fit into the memory budget. The result is the change that the other
+  // nodes must learn (see Session::AwaitChange).
+  Result<std::uint64_t> Configure(TrackingOptions options);
   const TrackingOptions& options() const { return *options_; }
 
   // Returns whether the reads of the connection's next command are tracked.

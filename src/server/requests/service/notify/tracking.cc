@@ -126,15 +126,16 @@ bool Tracking::VisitPrefixesOf(std::string_view key, const Visit& visit) {
   return has_prefix;
 }
 
-void Tracking::NoteRead(const Tracker& tracker, std::string_view stored) {
-  if (tracker.broadcast_) return;
+bool Tracking::NoteRead(const Tracker& tracker, std::string_view stored) {
+  if (tracker.broadcast_) return false;
   MutexLock lock(mu_);
-  if (tracker.number_ == 0) return;
-  table_.AddReader(ClientKey(stored), tracker.number_);
+  if (tracker.number_ == 0) return false;
+  const bool is_new = table_.AddReader(ClientKey(stored), tracker.number_);
   FinishChange();
-  if (!wanted_.AddName(ClientKey(stored))) return;
+  if (!wanted_.AddName(ClientKey(stored))) return is_new;
   const MutexUnlock unlock(mu_);
   service_.WakeObservers();
+  return is_new;
 }
 
 void Tracking::NoteExpiry(const Tracker& tracker, std::string_view stored,
@@ -322,12 +323,13 @@ TrackedKeys::Slots::iterator TrackedKeys::FindOrAdd(std::string_view key) {
   return slot;
 }
 
-void TrackedKeys::AddReader(std::string_view key, std::uint64_t reader) {
+bool TrackedKeys::AddReader(std::string_view key, std::uint64_t reader) {
   std::vector<std::uint64_t>& readers = FindOrAdd(key)->second.record.readers;
   const auto place = std::lower_bound(readers.begin(), readers.end(), reader);
-  if (place != readers.end() && *place == reader) return;
+  if (place != readers.end() && *place == reader) return false;
   readers.insert(place, reader);
   ++readers_;
+  return true;
 }
 
 void TrackedKeys::NoteExpiry(std::string_view key, std::uint64_t expires_at_ms) {

@@ -47,7 +47,8 @@ class TrackedKeys {
   };
 
   // AddReader and NoteExpiry add the key if it is missing. A key keeps its earliest expiry time.
-  void AddReader(std::string_view key, std::uint64_t reader);
+  // AddReader returns whether the reader is new.
+  bool AddReader(std::string_view key, std::uint64_t reader);
   void NoteExpiry(std::string_view key, std::uint64_t expires_at_ms);
   // Removes the key and returns its record, which is empty if the key was missing.
   Record Remove(std::string_view key);
@@ -134,8 +135,8 @@ class Tracking {
   void Remove(Tracker& tracker, const Prefixes& prefixes) EXCLUDES(mu_);
 
   // Registers a key that the tracker's connection is about to read. Like all keys that are passed
-  // to this class, it includes the prefix of its database.
-  void NoteRead(const Tracker& tracker, std::string_view stored) EXCLUDES(mu_);
+  // to this class, it includes the prefix of its database. Returns whether it was not registered.
+  bool NoteRead(const Tracker& tracker, std::string_view stored) EXCLUDES(mu_);
   // Records the expiry time that a read of a registered key has found.
   void NoteExpiry(const Tracker& tracker, std::string_view stored, std::uint64_t expires_at_ms)
       EXCLUDES(mu_);

@@ -96,12 +96,6 @@ bool AsksForClusterStatus(const CommandSpec& spec, Arguments args) {
   return spec.name == "beach.cluster" && protocol::Is(args[1], "status");
 }
 
-// Returns the time for an entry of the slow log. The root of a sharded cluster logs no time.
-std::int64_t SlowLogSecond(const Service& service) {
-  return static_cast<std::int64_t>(service.is_sharded() ? service.clock.WallMicros() / 1'000'000
-                                                        : service.shard().log.NowMs() / 1000);
-}
-
 }  // namespace
 
 Session::Session(Service& service, std::uint64_t id, std::string address)
@@ -521,8 +515,14 @@ Status Session::Subscribe(const Subscription& subscription) {
   wildcard_bytes_ += WildcardBytesOf(subscription);
   subscriptions_.insert(subscription);
   activity_->Subscriptions(subscription.kind).Add();
-  if (service_.channels.Add(subscription, id_)) service_.WakeObservers();
+  const Channels::Outcome added = service_.channels.Add(subscription, id_);
+  if (added.wants_more) service_.WakeObservers();
+  AwaitChange(added.change);
   return OkStatus();
+}
+
+void Session::AwaitChange(std::uint64_t number) {
+  if (number != 0) awaited_change = {number, service_.clock.MonotonicNanos() + kSecond};
 }
 
 void Session::Unsubscribe(const Subscription& subscription) {
@@ -530,7 +530,7 @@ void Session::Unsubscribe(const Subscription& subscription) {
   activity_->Subscriptions(subscription.kind).Subtract();
   wildcard_bytes_ -= WildcardBytesOf(subscription);
   subscriptions_charge_.Set(subscriptions_charge_.bytes() - BytesOf(subscription));
-  service_.channels.Remove(subscription, id_);
+  AwaitChange(service_.channels.Remove(subscription, id_).change);
 }
 
 bool Session::Wants(const Subscription& subscription, const Message& message) {

@@ -81,6 +81,13 @@ class Session {
   Status Subscribe(const Subscription& subscription);
   void Unsubscribe(const Subscription& subscription);
   const std::set<Subscription>& subscriptions() const { return subscriptions_; }
+  // The connection sends and runs nothing until the other nodes know this change of its
+  // subscriptions (see Channels::confirmed_change), or until this monotonic time.
+  struct AwaitedChange {
+    std::uint64_t number = 0;  // 0 if it does not wait
+    std::uint64_t until = 0;
+  } awaited_change;
+  void AwaitChange(std::uint64_t number);  // It ignores the number 0.
   void SetMonitoring(bool on);
   bool monitors() const { return monitors_; }
   // Returns whether a sharded cluster keeps the order of commands only within each slot.

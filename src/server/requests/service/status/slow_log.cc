@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "service/auth/credentials.h"
+#include "service/service.h"
 
 namespace beachdb::service {
 
@@ -18,6 +19,12 @@ std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now) {
       pipeline.route == Route::kWrite ? "until its turn was committed"
                                       : "until its reply was picked up",
       timing.explanation);
+}
+
+// The root of a sharded cluster logs no time.
+std::int64_t SlowLogSecond(const Service& service) {
+  return static_cast<std::int64_t>(service.is_sharded() ? service.clock.WallMicros() / 1'000'000
+                                                        : service.shard().log.NowMs() / 1000);
 }
 
 void SlowLog::Add(const Pipeline& pipeline, std::size_t i, std::string why, ClientInfo client,

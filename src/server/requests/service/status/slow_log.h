@@ -26,6 +26,11 @@ struct SlowRequest {
 // Returns a description of how a pipeline spent its time between its submission and `now`.
 std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now);
 
+struct Service;
+
+// Returns the present time for an entry of the slow log.
+std::int64_t SlowLogSecond(const Service& service);
+
 class SlowLog {
  public:
   static constexpr std::size_t kEntriesMax = 128;
