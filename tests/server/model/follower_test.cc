@@ -12,9 +12,6 @@ namespace {
 
 // These rows replace those of the same commands, whose replies differ in a cluster.
 const std::vector<Row> kClusterRows = {
-    // The reply counts only the subscribers on the leader, and this test has none there.
-    {"PUBLISH <channel> <value>", Row::Oracle::kEffect, ":0"},
-    {"SPUBLISH <channel> <value>", Row::Oracle::kEffect, ":0"},
     // A second node has every acknowledged write on disk.
     {"WAIT 0 0", Row::Oracle::kPattern, ":1"},
     {"WAITAOF 1 0 0", Row::Oracle::kPattern, R"(\[:1 :1\])"},
@@ -69,8 +66,6 @@ class FollowerRun final : public ModelRun {
     const std::string command = row.command();
     // After READONLY, the replies may be stale.
     if (command == "readonly") return nullptr;
-    // Inside a transaction, this command describes the leader's subscribers.
-    if (in_transaction && command == "pubsub") return nullptr;
     // A pattern cannot be matched against a part of the reply to EXEC.
     for (const Row& replacement : kClusterRows) {
       if (replacement.command() == command) return in_transaction ? nullptr : &replacement;
