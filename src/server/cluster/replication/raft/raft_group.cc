@@ -177,7 +177,9 @@ void RaftGroup::Step(NodeId from, const RaftFrame& frame) {
       log_->BytesAfter(passed_.index) > context_.LogBytesMax())
     return;
   // Without room in the log, the message counts as lost, and the leader sends it again.
-  if (!payloads.empty() && !HasRoomFor(payloads.size(), bytes)) return;
+  // The core rejects the entries behind a gap, so room for those must not hide a full disk.
+  const bool follows_log = message.index <= state().last_index;
+  if (!payloads.empty() && follows_log && !HasRoomFor(payloads.size(), bytes)) return;
 
   if (message.type == MessageType::kAppendResponse && message.reject) outbox_->Forget(from);
   const Core::StepResult result = core_->Step(message);
