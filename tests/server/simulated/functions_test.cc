@@ -118,7 +118,7 @@ SIM_TEST(FunctionsTest, VariablesKeepEveryChangeExceptThoseOfAnUndoneCall) {
     SCOPED_TRACE(kChanges[i]);
     const std::string before = Ask("FCALL show 0"), call = fmt::format("FCALL c{} 0", i);
     EXPECT_THAT(Ask(call + " forever"), HasSubstr("(script-time)"));
-    EXPECT_THAT(Ask("MULTI\n" + call + "\n" + call + "\nFCALL c0 0 forever\nEXEC"),
+    EXPECT_THAT(Ask(fmt::format("MULTI\n{0}\n{0}\nFCALL c0 0 forever\nEXEC", call)),
                 HasSubstr("(script-time)"));
     EXPECT_THAT(Ask("MULTI\nFUNCTION FLUSH\nEVAL 'while true do end' 0\nEXEC"),
                 HasSubstr("(script-time)"));
