@@ -328,7 +328,11 @@ void Sweeper::Warn(const Error& error, std::string_view failed_to) {
 Status Sweeper::ScanTtls(const Db& db) {
   if (const std::uint64_t index = shard_.group->status()->applied_index; index != scanned_index_) {
     scanned_index_ = index;
-    first_expiry_ms_ = UINT64_MAX;
+    // Compactions count whole seconds, so a TTL that has ended within a second needs the next one.
+    constexpr std::uint64_t kSecondMs = 1000;
+    const std::uint64_t logged_ms = shard_.log.NowMs();
+    const bool has_ended = first_expiry_ms_ <= logged_ms && first_expiry_ms_ % kSecondMs != 0;
+    first_expiry_ms_ = has_ended ? (logged_ms / kSecondMs + 1) * kSecondMs : UINT64_MAX;
     ASSIGN_OR_RETURN(const auto has_no_ttl, db.Get(cluster::kNoTtlKey));
     ttl_scan_end_ = has_no_ttl ? std::nullopt : std::optional(next_ttl_key_);
   }
