@@ -49,7 +49,7 @@ struct ForwardId {
   static void Fields(auto& self, auto& visit) { visit(self.process, self.sequence); }
 };
 
-// What the client's node cannot know about the commands that another node has run for it.
+// The leader reports the times and the reads of forwarded commands to the node of their client.
 struct ForwardDetails {
   // The times are in microseconds.
   std::uint64_t queued = 0;
