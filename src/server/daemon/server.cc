@@ -522,8 +522,8 @@ void Server::WakeReactors() {
   for (const auto& reactor : reactors_) reactor->Wake();
 }
 
-Server::Response Server::Inspect(const service::Shard& shard, const service::User& user,
-                                 service::Arguments words) {
+service::InspectorResponse Server::Inspect(const service::Shard& shard, const service::User& user,
+                                           service::Arguments words) {
   return InspectForPeer(shard, user, words);
 }
 

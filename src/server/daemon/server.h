@@ -25,7 +25,6 @@
 #include <string_view>
 #include <vector>
 
-#include "commands/inspecting_host.h"
 #include "daemon/access/access.h"
 #include "daemon/access/listeners.h"
 #include "daemon/reactor.h"
@@ -87,7 +86,7 @@ struct ServerContext {
   std::function<bool()> should_stop = {};  // lets a signal end the load of Redis's files
 };
 
-class Server final : private service::InspectingHost {
+class Server final : private service::Host {
  public:
   Server(service::Settings& settings, ServerContext context);
   ~Server() override;
@@ -136,8 +135,8 @@ class Server final : private service::InspectingHost {
   void WakeTimer() override;
   void AskToStop() override { context_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return context_.usage(); }
-  Response Inspect(const service::Shard& shard, const service::User& user,
-                   service::Arguments words) override;
+  service::InspectorResponse Inspect(const service::Shard& shard, const service::User& user,
+                                     service::Arguments words) override;
 
   Status OpenDatabase() EXCLUDES(mu_);
   Status OpenStandaloneDatabase(const Options& engine);

@@ -92,9 +92,8 @@ HttpResponse InspectShard(service::Service& service, const service::Login& login
   return inspector::Respond(subject, *login.user, request);
 }
 
-service::InspectingHost::Response InspectForPeer(const service::Shard& shard,
-                                                 const service::User& user,
-                                                 service::Arguments words) {
+service::InspectorResponse InspectForPeer(const service::Shard& shard, const service::User& user,
+                                          service::Arguments words) {
   HttpRequest request{.method = "GET", .path = std::string(words[0])};
   for (std::size_t i = 1; i + 1 < words.size(); i += 2)
     request.query.emplace(words[i], words[i + 1]);

@@ -4,7 +4,6 @@
 // node.
 #pragma once
 
-#include "commands/inspecting_host.h"
 #include "http/http_message.h"
 #include "inspector/subject.h"
 #include "service/auth/login.h"
@@ -18,9 +17,8 @@ HttpResponse InspectShard(service::Service& service, const service::Login& login
                           const HttpRequest& request, const inspector::SampleLog* samples,
                           inspector::ArchiveSearch* archive);
 
-// Returns the response to a request that another node has relayed (see InspectingHost::Inspect).
-service::InspectingHost::Response InspectForPeer(const service::Shard& shard,
-                                                 const service::User& user,
-                                                 service::Arguments words);
+// Returns the response to a request that another node has relayed (see Host::Inspect).
+service::InspectorResponse InspectForPeer(const service::Shard& shard, const service::User& user,
+                                          service::Arguments words);
 
 }  // namespace beachdb::server

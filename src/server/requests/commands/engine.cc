@@ -15,7 +15,6 @@
 #include "base/try.h"
 #include "beachdb/backup.h"
 #include "commands/cluster_admin.h"
-#include "commands/inspecting_host.h"
 #include "commands/table.h"
 #include "reports/archive_report.h"
 #include "routing/local_shards.h"
@@ -328,14 +327,12 @@ Status Files(Call& call) {
 // Runs a request of the inspector that a node without a replica has relayed with its user's login.
 Status InspectReplica(Call& call) {
   RETURN_IF_ERROR(call.RequireUnboundedPool());
-  auto* const host = dynamic_cast<InspectingHost*>(&call.service.host);
-  if (host == nullptr) return InvalidArgument("this program has no inspector");
   const UserRef& user = call.pipeline.client.login.user;
   if (!call.service.users.are_current()) return TryAgain("the users of this node may be outdated");
   if (user == nullptr)
     return InvalidArgument("NOPERM the node that holds the shard does not know this user");
-  const InspectingHost::Response response =
-      host->Inspect(call.shard(), *user, call.args.subspan(1));
+  const InspectorResponse response =
+      call.service.host.Inspect(call.shard(), *user, call.args.subspan(1));
   return Call::Replied(call.reply.Array(2).Integer(response.status).Bytes(response.body));
 }
 

@@ -68,8 +68,13 @@ struct ProcessUsage {
   bool is_supervised = false;
 };
 
+struct InspectorResponse {
+  unsigned status;  // of HTTP
+  std::string body;
+};
+
 // The operations that commands need from the layer that owns the connections and the process. All
-// functions are thread-safe and do not block.
+// functions are thread-safe, and only Inspect may block.
 class Host {
  public:
   virtual ~Host() = default;
@@ -95,6 +100,12 @@ class Host {
   virtual void WakeTimer() {}
   virtual void AskToStop() = 0;
   virtual ProcessUsage Usage() = 0;
+  // Answers a request of `user` to the inspector from the replica `shard`. `words` holds the path,
+  // and then the name and the value of each parameter. Not every host has an inspector.
+  virtual InspectorResponse Inspect(const Shard& /*shard*/, const User& /*user*/,
+                                    Arguments /*words*/) {
+    return {.status = 501, .body = {}};
+  }
 };
 
 struct Service {
