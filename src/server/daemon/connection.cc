@@ -422,7 +422,7 @@ bool Connection::Flush(net::Poller& poller) {
       unparsed() <
           (unsent() > 0 || is_blocked ? Window() : std::min(Window(), Pipeline::kBytesMax));
   // The client may be gone without the server noticing, so it must not take an element.
-  if (is_blocked && !wants_input) EndWaits(service::WaitEnd::kTimeout);
+  if (is_blocked && !wants_input) EndWaits(service::WaitEnd::kInputFull);
   const net::Interest interest{
       .read = !input_ended_ && wants_input,
       .write = (unsent() > 0 && !awaits_other_nodes()) || stream_->handshake_wants_to_write()};

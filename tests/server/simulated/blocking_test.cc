@@ -100,6 +100,17 @@ SIM_TEST(BlockingTest, AClientThatClosesBehindManyRequestsTakesNothing) {
   }
 }
 
+SIM_TEST(BlockingTest, AWaitThatFurtherRequestsEndIsAnErrorAndNoTimeout) {
+  service().settings.connection_window = 100'000;
+  for (const char* command : {"BLPOP q 0", "BZPOPMIN q 100", "XREAD BLOCK 0 STREAMS q $"}) {
+    RespClient client = BlockedIn(*this, command);
+    for (int i = 0; i < 20; ++i)
+      client.SendBytes(RespRequest({"SET", "cache", std::string(10'000, 'x')}));
+    EXPECT_THAT(client.Read(), StartsWith("-UNBLOCKED the requests after this command")) << command;
+    for (int i = 0; i < 20; ++i) EXPECT_EQ(client.Read(), "OK");
+  }
+}
+
 SIM_TEST(BlockingTest, AWaiterKeepsItsPlaceIfTheTurnThatServedItIsRefused) {
   server.reset();  // A new process has no reserve until after its first flush.
   Start();

@@ -246,6 +246,11 @@ Status Call::EndWait() {
   if (why == WaitEnd::kStopping) return TryAgain("the server is stopping");
   if (why == WaitEnd::kUnblocked)
     return InvalidArgument("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+  if (why == WaitEnd::kInputFull) {
+    return InvalidArgument(
+        "UNBLOCKED the requests after this command exceed connection-window or the client's share "
+        "of client-memory: send them after its reply, or on another connection");
+  }
   return Replied(reply.NullArray());
 }
 

@@ -17,6 +17,7 @@ enum class WaitEnd : std::uint8_t {
   kTimeout,    // The timeout has passed, or the client has closed its connection.
   kUnblocked,  // CLIENT UNBLOCK has asked for an error.
   kStopping,   // The connection's server is stopping, or has lost its cluster.
+  kInputFull,  // The server can read no more of the requests that follow the blocking command.
 };
 
 // Returns when a wait of `ms` milliseconds ends, where 0 means never. The time is rounded up, so
