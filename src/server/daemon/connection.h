@@ -102,6 +102,9 @@ class Connection {
   void DeliverInvalidations(const std::vector<std::string>& encoded);
   // Ends the waits of the blocking commands that are in progress.
   void EndWaits(service::WaitEnd why) { dispatcher_.EndWaits(why); }
+  void MarkUnfinishedWrites(const service::Pause::Token& token) {
+    dispatcher_.MarkUnfinishedWrites(token);
+  }
   void Drop() { phase_ = Phase::kGone; }
 
   enum class Wants : std::uint8_t { kNothing, kAnotherIteration, kBarrier };

@@ -76,6 +76,12 @@ void Reactor::SweepSoon() {
   Post([this] { sweep_at_ = loop_.now; });
 }
 
+void Reactor::MarkUnfinishedWrites(service::Pause::Token token) {
+  Post([this, token = std::move(token)] {
+    for (auto& [id, connection] : connections_) connection.MarkUnfinishedWrites(token);
+  });
+}
+
 void Reactor::HoldPops() {
   Post([this] {
     loop_.holds_pops = true;

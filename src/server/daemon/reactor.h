@@ -65,6 +65,8 @@ class Reactor {
   void Wake();
   // Checks the timeouts and pauses of all connections in the next iteration.
   void SweepSoon();
+  // Gives the token to the writes that are in progress in the next iteration.
+  void MarkUnfinishedWrites(service::Pause::Token token);
   // Lets no client pop an element from now on, but serves all other commands.
   void HoldPops();
   // Returns for how long after HoldPops the stop should wait, given the connections as the latest

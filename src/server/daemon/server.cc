@@ -591,6 +591,10 @@ void Server::ResumePausedClients() {
   for (const auto& reactor : reactors_) reactor->SweepSoon();
 }
 
+void Server::MarkUnfinishedWrites(const service::Pause::Token& token) {
+  for (const auto& reactor : reactors_) reactor->MarkUnfinishedWrites(token);
+}
+
 // The timers of replicas need no notice, because their coordinator calls them periodically.
 void Server::WakeTimer() { reactors_.front()->Wake(); }
 

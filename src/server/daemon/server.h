@@ -124,6 +124,7 @@ class Server final : private service::Host {
   void WakeConnection(std::uint64_t connection) override;
   void RedirectInvalidations(std::uint64_t connection, std::vector<std::string> encoded) override;
   void ResumePausedClients() override;
+  void MarkUnfinishedWrites(const service::Pause::Token& token) override;
   void Prefetch(service::PipelineRef pipeline) override {
     WorkersFor(service::Route::kRead).Add({&pipeline, 1});
   }

@@ -31,6 +31,8 @@ struct ClientAction {
 
   enum class What : std::uint8_t { kKill, kPauseWrites, kPauseAll, kUnpause };
 
+  bool pauses() const { return what == What::kPauseWrites || what == What::kPauseAll; }
+
   What what = What::kUnpause;
   std::uint64_t pause_ms = 0;
   ClientConditions victims = {};  // for kKill

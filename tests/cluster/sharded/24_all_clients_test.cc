@@ -120,6 +120,21 @@ SHARDED_TEST(AllClientsTest, APauseHoldsOnAllShardedNodesBeforeItsReply) {
   CheckPauseOfWrites(*this);
 }
 
+CLUSTER_TEST(AllClientsTest, APauseWaitsForTheWritesInProgressOnOtherNodes) {
+  FormUnsharded(*this);
+  const int slow = Follower(0);
+  const int other = Follower(1);
+  RespClient waiter = Connect(slow);
+  waiter.Send("BLPOP jobs 0");
+  Pass(100);
+  DelayLink(slow, Leader(), 200);
+  RespClient writer = Connect(slow);
+  writer.Send("SET a 1");
+  Pass(10);
+  EXPECT_EQ(Ask(other, "CLIENT PAUSE 600000 WRITE\nGET a"), R"(OK, "1")");
+  EXPECT_FALSE(waiter.HasReply());
+}
+
 CLUSTER_TEST(AllClientsTest, TheErrorNamesADeadNode) {
   FormUnsharded(*this);
   CheckDeadNode(*this);

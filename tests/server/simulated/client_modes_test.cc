@@ -76,6 +76,22 @@ SIM_TEST(ClientPauseTest, APauseOfWritesOutlastsTheDeadlineAndSparesReads) {
   EXPECT_EQ(InfoField(admin, "blocked_clients"), "0");
 }
 
+SIM_TEST(ClientPauseTest, APauseIsConfirmedOnlyAfterTheWritesThatBeganBeforeIt) {
+  RespClient waiter = Connect(), writer = Connect(), admin = Connect();
+  waiter.Send("BLPOP jobs 0");
+  Pass();
+  log.HoldTurns();
+  writer.Send("SET a 1");
+  Pass();
+  EXPECT_THAT(admin.Ask("CLIENT PAUSE 60000 WRITE"), HasSubstr("earlier writes have not finished"));
+  admin.Send("CLIENT PAUSE 60000 WRITE\nGET a");
+  Pass(100);
+  EXPECT_FALSE(admin.HasReply());
+  log.Release();
+  EXPECT_EQ(admin.Read(2), R"(OK, "1")");
+  EXPECT_FALSE(waiter.HasReply());
+}
+
 SIM_TEST(ClientPauseTest, AnAdminCanEndAPauseOfAllCommands) {
   SetShopRights(*this, {""}, {});
   RespClient reader = ConnectAfter(*this, "AUTH shop till");

@@ -800,8 +800,11 @@ SIM_TEST(EvictionTest, ItPausesWithTheWritesOfClients) {
   Pass(5);
   LowerLimitAtOnce(*this);
   Pass(5);
-  EXPECT_EQ(Ask("CLIENT PAUSE 600000 WRITE"), "OK");
+  RespClient admin = Connect();
+  admin.Send("CLIENT PAUSE 600000 WRITE");
+  Pass(5);
   log.Release();
+  EXPECT_EQ(admin.Read(), "OK");
   Pass(3 * kRoundMs);
   EXPECT_EQ(Ask("DBSIZE\nCLIENT UNPAUSE"), "3, OK");
   Pass(kRoundMs);

@@ -20,6 +20,9 @@ void ClientExchange::Advance(const std::vector<std::shared_ptr<ClientRound>>& ne
       return true;
     });
   }
+  if (unconfirmed_pauses_.empty() || context_.service.pause.has_unfinished_writes()) return;
+  for (const auto& [node, number] : std::exchange(unconfirmed_pauses_, {}))
+    Reply(node, {number, 0});
 }
 
 void ClientExchange::OnRequest(NodeId from, const ClientRequest& request,
@@ -27,8 +30,12 @@ void ClientExchange::OnRequest(NodeId from, const ClientRequest& request,
   // A node that was removed may still have a link.
   if (members.Find(from) == nullptr) return;
   const std::uint64_t killed = service::RunClientAction(context_.service, request.action);
-  transport_.Send(from, Transport::Priority::kUrgent,
-                  EncodeMessage(ClientReply{request.number, killed}));
+  if (!request.action.pauses()) return Reply(from, {request.number, killed});
+  unconfirmed_pauses_.emplace_back(from, request.number);
+}
+
+void ClientExchange::Reply(NodeId to, const ClientReply& reply) {
+  transport_.Send(to, Transport::Priority::kUrgent, EncodeMessage(reply));
 }
 
 void ClientExchange::OnReply(NodeId from, const ClientReply& reply) {

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "peers/transport.h"
@@ -22,7 +23,8 @@ class ClientExchange {
       : context_(context), transport_(transport), next_number_(context.process) {}
 
   // Begins `new_rounds`, sends each open round to the members that have got a link, and forgets the
-  // rounds that have ended. The loop calls this in each iteration.
+  // rounds that have ended. It also confirms the pauses whose earlier writes have finished. The
+  // loop calls this in each iteration.
   void Advance(const std::vector<std::shared_ptr<ClientRound>>& new_rounds);
   void OnRequest(NodeId from, const ClientRequest& request, const Membership& members);
   void OnReply(NodeId from, const ClientReply& reply);
@@ -34,11 +36,15 @@ class ClientExchange {
     std::vector<NodeId> unsent;
   };
 
+  void Reply(NodeId to, const ClientReply& reply);
+
   const NodeContext& context_;
   Transport& transport_;
   // The first number is random, so that a reply to an earlier process matches no round.
   std::uint64_t next_number_;
   std::vector<OpenRound> open_;  // oldest first
+  // The senders and the numbers of the pauses that wait for this node's writes.
+  std::vector<std::pair<NodeId, std::uint64_t>> unconfirmed_pauses_;
 };
 
 }  // namespace beachdb::cluster

@@ -89,6 +89,8 @@ class Host {
                                      std::vector<std::string> encoded) = 0;
   // Lets all connections check whether their pause has ended, or their view of the shards changed.
   virtual void ResumePausedClients() = 0;
+  // Gives the token to each write of a connection that is in progress. Not every host has clients.
+  virtual void MarkUnfinishedWrites(const Pause::Token& /*token*/) {}
   // Lets a worker pool perform the pipeline's cold read, and then return it to the sequencer of its
   // shard.
   virtual void Prefetch(PipelineRef pipeline) = 0;

@@ -234,7 +234,7 @@ Status UnblockClient(Call& call) {
 
 Status ChangePause(Call& call, const ClientAction& action) {
   call.AfterCommit([&service = call.service, action] { RunClientAction(service, action); });
-  return CoversOtherNodes(call) ? AskOtherNodes(call, action, 0) : call.ReplyOk();
+  return call.in_turn() ? call.ReplyOk() : AskOtherNodes(call, action, 0);
 }
 
 Status PauseClients(Call& call) {

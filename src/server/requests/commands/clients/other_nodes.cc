@@ -45,16 +45,19 @@ bool CoversOtherNodes(const Call& call) {
 
 Status AskOtherNodes(Call& call, cluster::ClientAction action, std::uint64_t killed) {
   constexpr std::uint64_t kAnswerTimeout = 3 * kSecond;
-  const std::shared_ptr<const cluster::ClusterStatus> status = call.service.cluster->status();
   ClientRound::Progress start{.awaited = {}, .killed = killed};
-  for (const cluster::MemberStatus& other : status->members) {
-    if (other.member.id != status->self) start.awaited.push_back(other.member.id);
+  if (CoversOtherNodes(call)) {
+    const std::shared_ptr<const cluster::ClusterStatus> status = call.service.cluster->status();
+    for (const cluster::MemberStatus& other : status->members) {
+      if (other.member.id != status->self) start.awaited.push_back(other.member.id);
+    }
   }
+  const bool has_recipients = !start.awaited.empty();
   // The round ends well before the request's deadline, whose error would claim that nothing ran.
   const std::uint64_t timeout = std::min(kAnswerTimeout, call.pipeline.client.timeout / 4 * 3);
   call.pipeline.evaluation.client_round = std::make_shared<ClientRound>(
       std::move(action), std::move(start), call.service.clock.MonotonicNanos(), timeout);
-  call.service.cluster->BeginClientRound(call.pipeline.evaluation.client_round);
+  if (has_recipients) call.service.cluster->BeginClientRound(call.pipeline.evaluation.client_round);
   return AwaitOtherNodes(call);
 }
 
@@ -62,13 +65,20 @@ Status AwaitOtherNodes(Call& call) {
   const std::shared_ptr<ClientRound> round = call.pipeline.evaluation.client_round;
   const ClientRound::Progress progress = round->progress();
   const std::uint64_t now = call.service.clock.MonotonicNanos();
-  if (!progress.awaited.empty() && now < round->deadline) {
+  const bool awaits_writes = round->action.pauses() && call.service.pause.has_unfinished_writes();
+  if ((awaits_writes || !progress.awaited.empty()) && now < round->deadline) {
     // The interval grows, so that the wait for a dead node costs only a few dozen polls.
     const std::uint64_t interval = kMillisecond + (now - round->began_at) / 8;
     return call.Postpone(std::min(interval, round->deadline - now));
   }
   call.pipeline.evaluation.client_round.reset();
   if (!progress.awaited.empty()) return SilentNodesError(call, *round, progress);
+  if (awaits_writes) {
+    return InvalidArgument(fmt::format(
+        "the pause is in effect, but earlier writes have not finished within {} ms. Repeat the "
+        "command to wait for them",
+        (round->deadline - round->began_at) / kMillisecond));
+  }
   if (round->action.what != cluster::ClientAction::What::kKill) return call.ReplyOk();
   return ReplyKilled(call, progress.killed);
 }

@@ -86,6 +86,10 @@ void Dispatcher::EndWaits(WaitEnd why) {
   for (Run& run : runs_) run.EndWaits(why);
 }
 
+void Dispatcher::MarkUnfinishedWrites(const Pause::Token& token) {
+  for (Run& run : runs_) run.MarkIfWriting(token);
+}
+
 void Dispatcher::OnClientLeft() {
   context_.client_has_left = true;
   EndWaits(WaitEnd::kTimeout);

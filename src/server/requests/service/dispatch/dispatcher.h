@@ -49,6 +49,8 @@ class Dispatcher {
   bool Expire();
   // Ends the waits of the blocking commands that are in progress.
   void EndWaits(WaitEnd why);
+  // Gives the token to the writes that are in progress, except those that wait for data.
+  void MarkUnfinishedWrites(const Pause::Token& token);
   // Notes that the client will send nothing more. No command waits for data from now on.
   void OnClientLeft();
   // Notes that the connection is broken. The runs that only read are dropped, and no blocking

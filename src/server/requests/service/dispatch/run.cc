@@ -124,6 +124,7 @@ void Run::Expire() {
                        (context_.loop.holds_pops && pipeline_->commands()[from_].spec->has(kPops))))
     EndWaits(WaitEnd::kStopping);
   if (waits_until_ && *waits_until_ <= now) EndWaits(WaitEnd::kTimeout);
+  if (pause_token_ != nullptr && WaitsForData()) pause_token_.reset();
   for (Part& part : parts_) {
     if (!part.has_ended() && now >= std::min(deadline_, parts_deadline_)) {
       is_late_ = now >= deadline_;
@@ -164,6 +165,15 @@ void Run::StopWaiting() {
   ClientActivity& activity = context_.session.activity();
   activity.waits.Subtract();
   if (std::exchange(waits_until_, std::nullopt) != kForever) activity.timed_waits.Subtract();
+}
+
+bool Run::WaitsForData() const {
+  return waits_until_ &&
+         (parts_.empty() ? blocked_->has_begun : parts_.front().pipeline()->wait.has_begun.load());
+}
+
+void Run::MarkIfWriting(const Pause::Token& token) {
+  if (pipeline_->route == Route::kWrite && !WaitsForData()) pause_token_ = token;
 }
 
 void Run::EndWaits(WaitEnd why) {

@@ -20,6 +20,7 @@
 #include "service/dispatch/dispatch_context.h"
 #include "service/dispatch/part.h"
 #include "service/dispatch/router.h"
+#include "service/session/pause.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -37,6 +38,8 @@ class Run {
   // Returns false if the pipeline is not a part of this run.
   bool OnComplete(const Pipeline& completed);
   void EndWaits(WaitEnd why);
+  // Keeps the token until the run ends or waits for data, unless the run writes nothing.
+  void MarkIfWriting(const Pause::Token& token);
   // Enforces the timeouts, and notices unavailable shards.
   void Expire();
 
@@ -88,6 +91,7 @@ class Run {
   void RecoverWait(Part& part);
   // Ends the time in which the command may block. REQUIRES: waits_until_ is set.
   void StopWaiting();
+  bool WaitsForData() const;
 
   DispatchContext& context_;
   PipelineRef pipeline_;
@@ -106,6 +110,7 @@ class Run {
   std::optional<Part> only_part_;             // It is used without sharding.
   std::unique_ptr<Router> router_;
   std::span<Part> parts_;  // They are stored in only_part_ or in the router.
+  Pause::Token pause_token_;
 };
 
 }  // namespace beachdb::service

@@ -38,6 +38,7 @@ std::uint64_t RunClientAction(Service& service, const cluster::ClientAction& act
   }
   service.pause.Begin(action.what == What::kPauseAll ? Pause::Mode::kAll : Pause::Mode::kWrites,
                       now + std::min(action.pause_ms, kForever / 2 / kMillisecond) * kMillisecond);
+  service.host.MarkUnfinishedWrites(service.pause.token());
   return 0;
 }
 
