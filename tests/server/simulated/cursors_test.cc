@@ -100,7 +100,20 @@ SIM_TEST(CursorsTest, AScanOfMembersRestartsOnlyForAForeignCursorOrAReplacedKey)
     };
     EXPECT_EQ(ScanFrom(*this, key, "0", replace).names, 200);
   }
-  EXPECT_LT(ScanFrom(*this, "s", "0", [&](int) { FillForScans(*this); }).pages, 20);
+}
+
+SIM_TEST(CursorsTest, AScanOfMembersFailsIfItsKeyIsReplacedTwice) {
+  RespClient client = Connect();
+  client.Ask("SELECT 1");
+  for (const std::string key : {"h", "s", "z"}) {
+    std::string reply = R"(["0")";
+    for (int page = 1; page <= 3; ++page) {
+      FillForScans(*this);
+      const std::string cursor = reply.substr(2, reply.find('"', 2) - 2);
+      reply = client.AskWords({key + "scan", key, cursor});
+      ASSERT_THAT(reply, testing::StartsWith(page < 3 ? "[" : "-ERR invalid cursor: the key was"));
+    }
+  }
 }
 
 }  // namespace

@@ -10,30 +10,34 @@ namespace {
 
 constexpr int kPositionBits = 52, kCursorCheckBits = 17;
 constexpr int kKeptPositionBits = kPositionBits - kZeroBitsOfCursor;
-// A restarted scan uses this seed in place of the body's. It would otherwise never finish if the
-// key were replaced more often than a scan takes.
-constexpr std::uint64_t kRestartedSeed = 0;
-
-std::uint64_t CheckedCursor(std::uint64_t position, std::uint64_t seed) {
-  const std::string bytes = BigEndian(position);
-  const std::uint64_t check =
-      XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed) >> (64 - kCursorCheckBits);
-  return (std::uint64_t{1} << kCursorCheckBits | check) << kKeptPositionBits |
-         position >> kZeroBitsOfCursor;
-}
 
 }  // namespace
 
-MemberCursor::MemberCursor(const Metadata& metadata, std::uint64_t number) : seed_(metadata.seed) {
-  if (number == 0) return;
-  position_ = number % (std::uint64_t{1} << kKeptPositionBits) << kZeroBitsOfCursor;
-  if (number == CheckedCursor(position_, seed_)) return;
-  seed_ = kRestartedSeed;
-  if (number != CheckedCursor(position_, seed_)) position_ = 0;
+Result<MemberCursor> MemberCursor::Parse(const Metadata& metadata, std::uint64_t number) {
+  MemberCursor cursor(metadata.seed);
+  // A collection without a body is returned in one page.
+  if (number == 0 || metadata.id == 0) return cursor;
+  cursor.position_ = number % (std::uint64_t{1} << kKeptPositionBits) << kZeroBitsOfCursor;
+  cursor.is_restarted_ = number >> (kKeptPositionBits + kCursorCheckBits - 1) == 1;
+  if (number == cursor.Encode(cursor.position_)) return cursor;
+  if (cursor.is_restarted_) {
+    return Error(Code::kInvalidArgument,
+                 "invalid cursor: the key was replaced twice during the scan. Start again at 0, "
+                 "with a larger COUNT");
+  }
+  cursor.position_ = 0;
+  cursor.is_restarted_ = true;
+  return cursor;
 }
 
-std::uint64_t MemberCursor::NumberFor(std::uint64_t next) const {
-  return next == 0 ? next : CheckedCursor(next, seed_);
+// The check of a restarted scan is one bit shorter, so the highest bit tells the two kinds apart.
+std::uint64_t MemberCursor::Encode(std::uint64_t position) const {
+  const int check_bits = is_restarted_ ? kCursorCheckBits - 1 : kCursorCheckBits;
+  const std::string bytes = BigEndian(position);
+  const std::uint64_t check =
+      XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed_) >> (64 - check_bits);
+  return (std::uint64_t{1} << check_bits | check) << kKeptPositionBits |
+         position >> kZeroBitsOfCursor;
 }
 
 }  // namespace beachdb::types

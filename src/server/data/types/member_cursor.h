@@ -6,21 +6,27 @@
 
 #include <cstdint>
 
+#include "beachdb/result.h"
 #include "types/metadata.h"
 
 namespace beachdb::types {
 
 class MemberCursor {
  public:
-  // A number that is not a cursor of this collection restarts the scan.
-  MemberCursor(const Metadata& metadata, std::uint64_t number);
+  // A number that is not a cursor of this collection restarts the scan. Returns an error if the
+  // scan has already been restarted, because it might never finish.
+  static Result<MemberCursor> Parse(const Metadata& metadata, std::uint64_t number);
 
   std::uint64_t position() const { return position_; }
   // Returns the number with which the client continues at `next`, a result of ScanMembers.
-  std::uint64_t NumberFor(std::uint64_t next) const;
+  std::uint64_t NumberFor(std::uint64_t next) const { return next == 0 ? 0 : Encode(next); }
 
  private:
+  explicit MemberCursor(std::uint64_t seed) : seed_(seed) {}
+  std::uint64_t Encode(std::uint64_t position) const;
+
   std::uint64_t seed_;
+  bool is_restarted_ = false;
   std::uint64_t position_ = 0;
 };
 

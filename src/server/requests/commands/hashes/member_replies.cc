@@ -34,7 +34,8 @@ Status ReplyPageOf(Call& call, const Table& table, std::uint64_t cursor) {
     replied += with_values ? 2 : 1;
     return true;
   };
-  const types::MemberCursor from(table.collection().metadata, cursor);
+  ASSIGN_OR_RETURN(const types::MemberCursor from,
+                   types::MemberCursor::Parse(table.collection().metadata, cursor));
   ASSIGN_OR_RETURN(const std::uint64_t next, table.Scan(from.position(), options.count, reply));
   return FinishScanReply(call, mark, replied, from.NumberFor(next));
 }

@@ -181,7 +181,8 @@ Status ZScan(Call& call) {
     values += options.names_only ? 1 : 2;
     return true;
   };
-  const types::MemberCursor from(collection.metadata, cursor);
+  ASSIGN_OR_RETURN(const types::MemberCursor from,
+                   types::MemberCursor::Parse(collection.metadata, cursor));
   ASSIGN_OR_RETURN(const std::uint64_t next,
                    types::SortedSet(collection).Scan(from.position(), options.count, reply));
   return FinishScanReply(call, mark, values, from.NumberFor(next));
