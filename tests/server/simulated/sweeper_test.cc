@@ -161,6 +161,35 @@ SIM_TEST(KeyEventsTest, OnlyKeysThatReachTheirExpiryAreAnnouncedAndEachOnce) {
   EXPECT_EQ(CountRecordsBesideOptions(db()), 0) << "the index goes when the events are off";
 }
 
+SIM_TEST(KeyEventsTest, AKeyThatAnotherOneReplacesIsNew) {
+  RespClient subscriber = Connect();
+  Ask("MSET a 1 b 2 c 3 d 4\nSADD e x\nSADD f x\nCONFIG SET notify-keyspace-events En");
+  subscriber.Ask("PSUBSCRIBE __keyevent*");
+  Ask("RENAME a b\nCOPY b c REPLACE\nCOPY e d REPLACE\nSET b 5");
+  Connect().AskWords({"EVAL", R"lua(
+    for _, key in ipairs{'c', 'f'} do
+      redis.call('RESTORE', key, 0, redis.call('DUMP', 'b'), 'REPLACE')
+    end)lua",
+                      "0"});
+  Pass();
+  EXPECT_EQ(TakeKeyEvents(subscriber), "new b, new c, new d, new c, new f");
+}
+
+SIM_TEST(KeyEventsTest, AnIndexingThatFailsReleasesItsSnapshotAndStartsAgain) {
+  Ask("EVAL \"for n = 1, 60000 do redis.call('SET', 'cache:' .. n, 1, 'EX', 3600) end\" 0");
+  Ask("CONFIG SET notify-keyspace-events Ex");
+  Pass(1100);
+  const std::uint64_t began_ms = shard().indexing_pass.began_ms();
+  ASSERT_NE(began_ms, 0u);
+  FailBatches(1000);
+  Pass(5000);
+  EXPECT_NE(shard().indexing_pass.began_ms(), began_ms);
+  fs.Heal();
+  Pass(60'000);
+  EXPECT_EQ(CountRecords(db(), types::kExpiryByKeyPrefix), 60'000);
+  EXPECT_EQ(db().GetStats().snapshots, 0u);
+}
+
 SIM_TEST(KeyEventsTest, AKeyThatExpiresBeforeItIsIndexedIsAnnouncedOnce) {
   Ask("EVAL \"for n = 1, 60000 do redis.call('SET', 'cache:' .. n, 1, 'EX', 3600) end\" 0");
   for (const char* key : {"untouched", "deleted", "rewritten", "persisted"})

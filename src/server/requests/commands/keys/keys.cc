@@ -56,7 +56,7 @@ Result<bool> Transfer(Call& call, std::string_view target, bool replaces, Source
   if (!exists) return false;
   ASSIGN_OR_RETURN(const Found existing, call.InspectKey(target));
   if (existing && !replaces) return false;
-  if (existing && existing->is_metadata) RETURN_IF_ERROR(call.Remove(target, *existing));
+  if (existing) RETURN_IF_ERROR(RemoveForReplacement(call, target, *existing));
   ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
   if (!value) return false;
   if (value->is_metadata) {

@@ -84,6 +84,8 @@ Status RestoreString(Call& call, std::uint64_t expiry_ms) {
   if (!value.ok()) return invalid();
   **buffer = *std::move(value);
   ASSIGN_OR_RETURN(const auto old_type, TypeForOverwriteEvents(call, call.args[1]));
+  ASSIGN_OR_RETURN(const Found existing, call.Inspect(1));
+  if (existing) RETURN_IF_ERROR(RemoveForReplacement(call, call.args[1], *existing));
   RETURN_IF_ERROR(call.Put(call.args[1], {**buffer, expiry_ms}));
   RETURN_IF_ERROR(call.Notify(kGenericEvent, "restore", call.args[1]));
   return NotifyAfterOverwrite(call, call.args[1], old_type);

@@ -31,4 +31,9 @@ Status NotifyAfterOverwrite(Call& call, std::string_view key, std::optional<type
   return type ? PublishOverwrite(call, key, *old_type, *type) : OkStatus();
 }
 
+Status RemoveForReplacement(Call& call, std::string_view key, const Value& value) {
+  const bool is_needed = value.is_metadata || (call.shard().keyspace_events & kNewKeyEvent) != 0;
+  return is_needed ? call.Remove(key, value) : OkStatus();
+}
+
 }  // namespace beachdb::service
