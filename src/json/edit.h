@@ -36,6 +36,8 @@ class Edit {
   // Adds `items`, which commas separate, at the end of an array or object.
   Status Append(std::string_view container, std::string_view items);
 
+  bool is_empty() const { return changes_.empty(); }
+
   // Returns the splices in ascending order. They do not overlap, and each one changes the text.
   // Call it only once.
   Result<std::vector<Splice>> Finish();

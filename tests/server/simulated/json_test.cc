@@ -38,7 +38,7 @@ SIM_TEST(JsonTest, AnEditWritesOnlyThePiecesThatChange) {
   }
   for (const char* edit : {R"(JSON.MERGE d $ '{"done":true}')", "JSON.NUMINCRBY d count 0",
                            "JSON.SET d $.items[1999] null", "JSON.ARRTRIM d items 0 -1"})
-    EXPECT_EQ(bytes_written_by(edit), 0u) << edit;
+    EXPECT_LT(bytes_written_by(edit), types::kPieceBytesMin / 2) << edit;
   CutPower();
   EXPECT_EQ(Ask("JSON.GET d count done items[1999]\nJSON.ARRLEN d items"),
             R"("{"count":10,"done":true,"items[1999]":null}", 4095)");
@@ -120,6 +120,26 @@ SIM_TEST(JsonTest, AWritePublishesItsEventOnlyIfItFindsAValue) {
        {"set", "mset", "merge", "numincrby", "toggle", "arrpop", "clear", "del", "del"}) {
     EXPECT_EQ(subscriber.Read(), fmt::format(R"(["message" "__keyspace@0__:d" "json.{}"])", event));
   }
+}
+
+SIM_TEST(JsonTest, AnEditAbortsWatchExactlyIfItPublishesItsEvent) {
+  RespClient subscriber = Connect(), watcher = Connect();
+  Ask(R"(JSON.SET d $ '{"a":[1],"empty":[],"n":0,"s":""}')");
+  subscriber.Ask("CONFIG SET notify-keyspace-events Kd\nSUBSCRIBE __keyspace@0__:d");
+  const auto expect = [&](const char* edit, bool is_write) {
+    watcher.Ask("WATCH d");
+    EXPECT_THAT(Ask(edit), testing::Not(testing::StartsWith("-"))) << edit;
+    Pass();
+    ASSERT_EQ(subscriber.HasReply(), is_write) << edit;
+    if (is_write) subscriber.Read();
+    EXPECT_EQ(watcher.Ask("MULTI\nEXEC"), is_write ? "OK, nil" : "OK, []") << edit;
+  };
+  for (const char* edit : {"JSON.SET d $.n 0", "JSON.NUMINCRBY d $.n 0", "JSON.MERGE d $ {}",
+                           R"(JSON.STRAPPEND d $.s '""')", "JSON.ARRTRIM d $.a 0 -1"})
+    expect(edit, true);
+  for (const char* edit : {"JSON.ARRPOP d $.empty", "JSON.ARRPOP d empty", "JSON.DEL d $.none",
+                           "JSON.CLEAR d $.n", "JSON.TOGGLE d $.n", "JSON.SET d $.n 1 NX"})
+    expect(edit, false);
 }
 
 SIM_TEST(JsonTest, AnEditOfOnePieceBreaksWatchesAndInvalidatesCaches) {

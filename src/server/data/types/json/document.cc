@@ -214,7 +214,7 @@ Status WriteDocument(Collection& document, std::string text) {
 
 Status EditDocument(Collection& document, std::string_view text,
                     std::span<const json::Splice> splices) {
-  if (splices.empty()) return OkStatus();
+  if (splices.empty()) return document.Save();
   const std::size_t size = json::SizeAfter(text.size(), splices);
   if (!document.has_body() || size <= document.records().inline_limits().bytes) {
     RETURN_IF_ERROR(document.records().Hold(size));

@@ -35,7 +35,8 @@ Result<std::string_view> ReadNextPiece(const Collection& document, std::string_v
 Status WriteDocument(Collection& document, std::string text);
 
 // Applies the splices to the document's present `text`, and saves it. Only the pieces that change
-// are written, and nothing is written without splices. `text` is invalid afterwards.
+// are written. The metadata is written even without splices, which aborts WATCH as in Redis. `text`
+// is invalid afterwards.
 Status EditDocument(Collection& document, std::string_view text,
                     std::span<const json::Splice> splices);
 

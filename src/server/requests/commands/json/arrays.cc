@@ -129,6 +129,8 @@ Status JsonArrTrim(Call& call) {
       return target.edit().Replace(array.value, "[]");
     }
     call.reply.Integer(last - first + 1);
+    // As in Redis, a trim that keeps all elements counts as a write.
+    if (last - first + 1 == size) return target.edit().Replace(array.value.substr(0, 1), "[");
     const std::string_view elements = array.value.substr(1, array.value.size() - 2);
     // A removed range must not include the comma that follows it.
     if (first > 0) {

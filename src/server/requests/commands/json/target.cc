@@ -173,11 +173,11 @@ Status EditMatches(Call& call, JsonTarget& target, json::Kind kind, const MatchH
   const bool is_legacy = target.path().is_legacy;
   ASSIGN_OR_RETURN(const bool has_kind, is_legacy ? ReplyForLastMatch(call, matches, kind, edit)
                                                   : ReplyForEachMatch(call, matches, kind, edit));
-  if (has_kind) {
+  if (!target.edit().is_empty()) {
     RETURN_IF_ERROR(target.Save());
     return target.Notify();
   }
-  if (!is_legacy) return OkStatus();
+  if (has_kind || !is_legacy) return OkStatus();
   return target.NoSuchPath(
       fmt::format(" or not {} {}", kind == json::Kind::kArray ? "an" : "a", NameOfJsonKind(kind)));
 }

@@ -95,8 +95,8 @@ enum class WithoutMatch : std::uint8_t { kFail, kReplyNull };
 Status ReadMatches(Call& call, JsonTarget& target, std::optional<json::Kind> kind,
                    WithoutMatch without_match, const MatchHandler& read);
 
-// Runs an edit on the matches of this kind, and saves it. A legacy path has the result of its last
-// such match.
+// Runs an edit on the matches of this kind, and saves it unless it is empty. A legacy path has the
+// result of its last such match.
 Status EditMatches(Call& call, JsonTarget& target, json::Kind kind, const MatchHandler& edit);
 
 }  // namespace beachdb::service

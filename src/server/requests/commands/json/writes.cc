@@ -115,10 +115,10 @@ std::string_view ClearedJson(std::string_view value) {
 
 // Saves a removal, and replies with the number of values that it has affected.
 Status FinishJsonRemoval(Call& call, JsonTarget& target, JsonTarget::WhenEmptied when_emptied) {
+  if (target.edit().is_empty()) return call.ReplyInteger(0);
   RETURN_IF_ERROR(target.Save(when_emptied));
-  const std::size_t count = target.edit().applied();
-  if (count != 0) RETURN_IF_ERROR(target.Notify());
-  return call.ReplyInteger(static_cast<std::int64_t>(count));
+  RETURN_IF_ERROR(target.Notify());
+  return call.ReplyInteger(static_cast<std::int64_t>(target.edit().applied()));
 }
 
 }  // namespace
