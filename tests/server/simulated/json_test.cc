@@ -142,6 +142,15 @@ SIM_TEST(JsonTest, AnEditAbortsWatchExactlyIfItPublishesItsEvent) {
     expect(edit, false);
 }
 
+SIM_TEST(JsonTest, AnEditThatWouldApplyTwiceToOneValueIsRefused) {
+  Ask(R"(JSON.SET d $ '[1,[],"",true]')");
+  for (const char* edit : {"JSON.NUMINCRBY d $[0,0] 1", "JSON.ARRAPPEND d $[1,*] 1",
+                           R"(JSON.STRAPPEND d $[2,-2] '"x"')", "JSON.TOGGLE d $[3,2:]"})
+    EXPECT_THAT(Ask(edit), HasSubstr("matches a value twice")) << edit;
+  EXPECT_EQ(Ask("JSON.TOGGLE d $[0,*]\nJSON.SET d $[0,0] 2\nJSON.DEL d $[1,1,2]\nJSON.GET d"),
+            R"([nil nil nil nil 0], OK, 2, "[2,false]")");
+}
+
 SIM_TEST(JsonTest, AnEditOfOnePieceBreaksWatchesAndInvalidatesCaches) {
   RespClient writer = Connect(), watcher = Connect(), reader = Connect();
   writer.AskWords({"JSON.SET", "d", "$", LargeDocument(100)});

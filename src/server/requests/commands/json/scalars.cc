@@ -52,7 +52,8 @@ Status EditJsonNumbers(Call& call, JsonOperator op) {
   ASSIGN_OR_RETURN(const std::string operand, ParseJsonArgument(call, 3));
   if (json::KindOf(operand) != json::Kind::kNumber) return InvalidArgument("bad input number");
   if (!target.exists()) return NoSuchDocument();
-  ASSIGN_OR_RETURN(const std::vector<json::Match> matches, target.Select());
+  ASSIGN_OR_RETURN(const std::vector<json::Match> matches,
+                   target.SelectEachOnce(json::Kind::kNumber));
   std::string results = "[";
   std::string last;
   for (const json::Match& match : matches) {

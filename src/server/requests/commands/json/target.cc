@@ -1,5 +1,6 @@
 #include "commands/json/target.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -76,6 +77,19 @@ Result<std::string_view> JsonTarget::Text() {
 Result<std::vector<json::Match>> JsonTarget::Select() {
   ASSIGN_OR_RETURN(const std::string_view text, Text());
   return json::Select(path_, text, meter_);
+}
+
+Result<std::vector<json::Match>> JsonTarget::SelectEachOnce(json::Kind kind) {
+  ASSIGN_OR_RETURN(std::vector<json::Match> matches, Select());
+  if (matches.size() < 2) return matches;
+  std::vector<const char*> starts;
+  RETURN_IF_ERROR(json::MakeRoom(starts, matches.size(), meter_));
+  for (const json::Match& match : matches) {
+    if (json::KindOf(match.value) == kind) starts.push_back(match.value.data());
+  }
+  std::ranges::sort(starts);
+  if (std::ranges::adjacent_find(starts) == starts.end()) return matches;
+  return InvalidArgument("the path matches a value twice: use a path that matches each value once");
 }
 
 Status JsonTarget::Save(WhenEmptied when_emptied) {
@@ -169,7 +183,7 @@ Status ReadMatches(Call& call, JsonTarget& target, std::optional<json::Kind> kin
 
 Status EditMatches(Call& call, JsonTarget& target, json::Kind kind, const MatchHandler& edit) {
   if (!target.exists()) return NoSuchDocument();
-  ASSIGN_OR_RETURN(const std::vector<json::Match> matches, target.Select());
+  ASSIGN_OR_RETURN(const std::vector<json::Match> matches, target.SelectEachOnce(kind));
   const bool is_legacy = target.path().is_legacy;
   ASSIGN_OR_RETURN(const bool has_kind, is_legacy ? ReplyForLastMatch(call, matches, kind, edit)
                                                   : ReplyForEachMatch(call, matches, kind, edit));

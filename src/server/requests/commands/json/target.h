@@ -43,6 +43,9 @@ class JsonTarget {
   Result<std::string_view> Text();
   // Returns the matches of the path. REQUIRES: exists().
   Result<std::vector<json::Match>> Select();
+  // Works like Select for an edit that depends on the old values of this kind. Returns an error if
+  // one of them matches twice, because all changes are computed from the old text.
+  Result<std::vector<json::Match>> SelectEachOnce(json::Kind kind);
   // Returns the changes that Save will apply. REQUIRES: Text or Select has succeeded.
   json::Edit& edit() { return edit_ ? *edit_ : edit_.emplace(text_, meter_); }
 
