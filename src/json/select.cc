@@ -1,7 +1,8 @@
 #include "json/select.h"
 
 #include <algorithm>
-#include <optional>
+#include <functional>
+#include <map>
 
 #include "base/try.h"
 #include "json/compare.h"
@@ -17,15 +18,25 @@ class Selection {
   using Steps = std::span<const Step>;
 
   // Receives the matches of the whole path, or those of an operand in a filter.
-  struct Sink {
-    std::vector<Match>* matches = nullptr;
-    std::size_t count = 0;
-    std::string_view last = {};
-  };
+  using Sink = std::function<Status(const Match&)>;
 
   Selection(std::string_view document, Meter& meter) : document_(document), meter_(meter) {}
 
-  Status Follow(Steps steps, const Match& at, Sink& sink) {
+  Result<std::vector<Match>> Collect(Steps steps) {
+    std::vector<Match> matches;
+    RETURN_IF_ERROR(Follow(steps, {document_}, [&](const Match& match) -> Status {
+      RETURN_IF_ERROR(MakeRoom(matches, 1, meter_));
+      matches.push_back(match);
+      return OkStatus();
+    }));
+    return matches;
+  }
+
+ private:
+  using By = Selector::By;
+  using Op = Expression::Op;
+
+  Status Follow(Steps steps, const Match& at, const Sink& sink) {
     // Each filter with a path from the root can descend through the whole document again.
     constexpr std::size_t kRecursionMax = 3 * kDepthMax;
     if (steps.empty()) return Emit(at, sink);
@@ -37,18 +48,10 @@ class Selection {
     return followed;
   }
 
- private:
-  using By = Selector::By;
-  using Op = Expression::Op;
-
-  Status Emit(const Match& at, Sink& sink) {
-    sink.last = FirstValue(at.value);
-    ++sink.count;
-    RETURN_IF_ERROR(meter_.Spend(kValueWork + sink.last.size()));
-    if (sink.matches == nullptr) return OkStatus();
-    RETURN_IF_ERROR(MakeRoom(*sink.matches, 1, meter_));
-    sink.matches->push_back({sink.last, at.depth});
-    return OkStatus();
+  Status Emit(const Match& at, const Sink& sink) {
+    const std::string_view value = FirstValue(at.value);
+    RETURN_IF_ERROR(meter_.Spend(kValueWork + value.size()));
+    return sink({value, at.depth});
   }
 
   // Calls `visit` with the name and the start of each item, until it returns false.
@@ -70,7 +73,7 @@ class Selection {
     return OkStatus();
   }
 
-  Status TakeStep(Steps steps, const Match& at, Sink& sink) {
+  Status TakeStep(Steps steps, const Match& at, const Sink& sink) {
     const Step& step = steps.front();
     RETURN_IF_ERROR(meter_.Spend(kValueWork * step.selectors.size()));
     for (const Selector& selector : step.selectors)
@@ -82,7 +85,7 @@ class Selection {
     });
   }
 
-  Status Apply(const Selector& selector, Steps rest, const Match& at, Sink& sink) {
+  Status Apply(const Selector& selector, Steps rest, const Match& at, const Sink& sink) {
     if (selector.by == By::kIndex || selector.by == By::kSlice)
       return at.value.starts_with('[') ? ApplyPositions(selector, rest, at, sink) : OkStatus();
     if (selector.by == By::kName) {
@@ -93,19 +96,16 @@ class Selection {
         return false;
       });
     }
-    const auto visit = [&](std::string_view /*name*/, const Match& item) -> Result<bool> {
+    return ForEachItem(at, [&](std::string_view /*name*/, const Match& item) -> Result<bool> {
       ASSIGN_OR_RETURN(const bool passes,
                        selector.by == By::kFilter ? Test(selector.filter, item) : true);
       if (passes) RETURN_IF_ERROR(Follow(rest, item, sink));
       return true;
-    };
-    if (selector.by == By::kWildcard || IsContainer(at.value)) return ForEachItem(at, visit);
-    // As in Redis, a filter tests a scalar itself.
-    const Result<bool> visited = visit({}, at);
-    return visited.ok() ? OkStatus() : visited.error();
+    });
   }
 
-  Status ApplyPositions(const Selector& selector, Steps rest, const Match& array, Sink& sink) {
+  Status ApplyPositions(const Selector& selector, Steps rest, const Match& array,
+                        const Sink& sink) {
     std::int64_t size = 0;
     if (selector.index < 0 || selector.end < 0) {
       RETURN_IF_ERROR(ForEachItem(array, [&](std::string_view, const Match&) -> Result<bool> {
@@ -128,20 +128,35 @@ class Selection {
     });
   }
 
-  Result<Sink> Evaluate(const Expression& operand, const Match& current) {
-    if (operand.op == Op::kLiteral) return Sink{.count = 1, .last = operand.literal};
-    Sink sink;
-    RETURN_IF_ERROR(
-        Follow(operand.steps, operand.op == Op::kFromRoot ? Match{document_} : current, sink));
-    return sink;
+  // Returns whether `passes` holds for any value of the operand.
+  template <typename Predicate>
+  Result<bool> AnyValue(const Expression& operand, const Match& current, const Predicate& passes) {
+    if (operand.op == Op::kLiteral) return passes(operand.literal);
+    bool found = false;
+    if (operand.op == Op::kFromCurrent) {
+      RETURN_IF_ERROR(
+          Follow(operand.steps, current, [&found, &passes](const Match& match) -> Status {
+            if (found) return OkStatus();
+            ASSIGN_OR_RETURN(found, passes(match.value));
+            return OkStatus();
+          }));
+      return found;
+    }
+    if (!from_root_.contains(&operand)) {
+      ASSIGN_OR_RETURN(from_root_[&operand], Collect(operand.steps));
+    }
+    for (const Match& match : from_root_[&operand]) {
+      RETURN_IF_ERROR(meter_.Spend(kValueWork));
+      ASSIGN_OR_RETURN(found, passes(match.value));
+      if (found) break;
+    }
+    return found;
   }
 
   Result<bool> Test(const Expression& test, const Match& current) {
     RETURN_IF_ERROR(meter_.Spend(kValueWork));
-    if (test.op == Op::kFromCurrent || test.op == Op::kFromRoot) {
-      ASSIGN_OR_RETURN(const Sink found, Evaluate(test, current));
-      return found.count != 0;
-    }
+    if (test.op == Op::kFromCurrent || test.op == Op::kFromRoot)
+      return AnyValue(test, current, [](std::string_view) -> Result<bool> { return true; });
     if (test.op != Op::kNot && test.op != Op::kAnd && test.op != Op::kOr)
       return Compare(test, current);
     for (const Expression& operand : test.operands) {
@@ -152,25 +167,31 @@ class Selection {
     return test.op == Op::kAnd;
   }
 
-  // An operand that does not have exactly one value differs from everything.
+  // As in Redis, a comparison holds if any two values of its operands fit, and != negates ==.
   Result<bool> Compare(const Expression& test, const Match& current) {
-    ASSIGN_OR_RETURN(const Sink left, Evaluate(test.operands[0], current));
-    ASSIGN_OR_RETURN(const Sink right, Evaluate(test.operands[1], current));
-    if (left.count != 1 || right.count != 1) return test.op == Op::kNotEqual;
-    if (test.op != Op::kLess && test.op != Op::kGreater) {
-      ASSIGN_OR_RETURN(const bool equal,
-                       AreEqual(left.last, right.last, Numbers::kByValue, meter_));
-      if (equal || test.op == Op::kEqual || test.op == Op::kNotEqual)
-        return equal != (test.op == Op::kNotEqual);
+    const Op op = test.op == Op::kNotEqual ? Op::kEqual : test.op;
+    ASSIGN_OR_RETURN(
+        const bool holds, AnyValue(test.operands[0], current, [&](std::string_view left) {
+          return AnyValue(test.operands[1], current,
+                          [&](std::string_view right) { return Holds(left, op, right); });
+        }));
+    return holds != (test.op == Op::kNotEqual);
+  }
+
+  Result<bool> Holds(std::string_view left, Op op, std::string_view right) {
+    if (op != Op::kLess && op != Op::kGreater) {
+      ASSIGN_OR_RETURN(const bool equal, AreEqual(left, right, Numbers::kByValue, meter_));
+      if (equal || op == Op::kEqual) return equal;
     }
-    ASSIGN_OR_RETURN(const std::partial_ordering order, Order(left.last, right.last, meter_));
-    return test.op == Op::kLess || test.op == Op::kLessOrEqual ? std::is_lt(order)
-                                                               : std::is_gt(order);
+    ASSIGN_OR_RETURN(const std::partial_ordering order, Order(left, right, meter_));
+    return op == Op::kLess || op == Op::kLessOrEqual ? std::is_lt(order) : std::is_gt(order);
   }
 
   const std::string_view document_;
   Meter& meter_;
   std::size_t recursion_ = 0;
+  // An operand that starts at the root has the same values for every item.
+  std::map<const Expression*, std::vector<Match>> from_root_;
 };
 
 }  // namespace
@@ -178,10 +199,7 @@ class Selection {
 Result<std::vector<Match>> Select(std::span<const Step> steps, std::string_view document,
                                   Meter& meter) {
   if (steps.empty()) return std::vector<Match>{{document}};
-  std::vector<Match> matches;
-  Selection::Sink sink{.matches = &matches};
-  RETURN_IF_ERROR(Selection(document, meter).Follow(steps, {document}, sink));
-  return matches;
+  return Selection(document, meter).Collect(steps);
 }
 
 }  // namespace beachdb::json

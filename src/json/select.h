@@ -18,8 +18,8 @@ struct Match {
 };
 
 // Returns the matches in Redis's order: selector by selector, and for ".." the items of a value
-// before those of its descendants. A value can match more than once. A filter tests a scalar
-// itself, so it can match a root that is a scalar.
+// before those of its descendants. A value can match more than once. A filter tests the items of an
+// array or object.
 //
 // The root costs nothing. A name or an index reads the text only up to the end of its value.
 Result<std::vector<Match>> Select(std::span<const Step> steps, std::string_view document,

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -112,7 +114,7 @@ class PathModel {
       default:
         const Part<bool> test = Filter(nesting - 1);
         return {"?(" + test.text + ")", [this, test](const Tree& at) {
-                  Nodes found = at.is_structured() ? Children(at) : Nodes{&at};
+                  Nodes found = Children(at);
                   std::erase_if(found, [&](const Tree* node) { return !test.of(*node); });
                   return found;
                 }};
@@ -138,7 +140,11 @@ class PathModel {
   Part<Nodes> Query(int nesting) {
     const Part<Nodes> steps = Steps(random_.Uniform(2), nesting);
     if (!random_.OneIn(4)) return {"@" + steps.text, steps.of};
-    return {"$" + steps.text, [this, steps](const Tree& /*at*/) { return steps.of(root_); }};
+    return {"$" + steps.text,
+            [this, steps, known = std::make_shared<std::optional<Nodes>>()](const Tree&) {
+              if (!*known) *known = steps.of(root_);
+              return **known;
+            }};
   }
 
   Part<Nodes> Operand(int nesting) {
@@ -165,17 +171,20 @@ class PathModel {
     const Part<Nodes> right = Operand(nesting);
     const std::string op = OneOf(random_, {"==", "!=", "<", "<=", ">", ">="});
     return {left.text + op + right.text, [=](const Tree& at) {
-              const Nodes lefts = left.of(at);
-              const Nodes rights = right.of(at);
-              if (lefts.size() != 1 || rights.size() != 1) return op == "!=";
-              const Tree& a = *lefts[0];
-              const Tree& b = *rights[0];
-              if (op == "!=") return !AreSame(a, b);
-              if (op.ends_with('=') && AreSame(a, b)) return true;
-              if (!(a.is_number() && b.is_number()) && !(a.is_string() && b.is_string()))
-                return false;
-              return (op[0] == '<' && a < b) || (op[0] == '>' && b < a);
+              bool holds = false;
+              for (const Tree* a : left.of(at)) {
+                if (holds) break;
+                for (const Tree* b : right.of(at))
+                  holds = holds || Holds(*a, op == "!=" ? "==" : op, *b);
+              }
+              return holds != (op == "!=");
             }};
+  }
+
+  static bool Holds(const Tree& a, const std::string& op, const Tree& b) {
+    if (op.ends_with('=') && AreSame(a, b)) return true;
+    if (!(a.is_number() && b.is_number()) && !(a.is_string() && b.is_string())) return false;
+    return (op[0] == '<' && a < b) || (op[0] == '>' && b < a);
   }
 
   // Unlike Tree, nlohmann::json ignores the order of members.
@@ -246,6 +255,24 @@ TEST(JsonSelectTest, ComparisonsIgnoreTheOrderOfMembersAndKeepAllDigitsOfInteger
             "[9007199254740993]");
 }
 
+TEST(JsonSelectTest, AComparisonHoldsIfAnyValueFitsAndAScalarHasNoItems) {
+  constexpr std::string_view kFiles = R"([{"n":1,"is":["a"]},{"n":2,"is":["a","b"]},{"n":3}])";
+  EXPECT_EQ(Selected("$[?(@.is[*]=='a')].n", kFiles), "[1,2]");
+  EXPECT_EQ(Selected("$[?(@.is[*]!='a')].n", kFiles), "[3]");
+  EXPECT_EQ(Selected("$[?(@.n<$[*].n)].n", kFiles), "[1,2]");
+  EXPECT_EQ(Selected("$[*].n[?(@==1)]", kFiles), "[]");
+}
+
+TEST(JsonSelectTest, AnOperandFromTheRootIsReadOnce) {
+  const auto work = [](std::size_t items) {
+    const std::string document = R"({"items":[)" + Repeated("7,", items) + R"(0],"cheap":1})";
+    LimitedMeter meter;
+    EXPECT_EQ(Selected("$.items[?(@<$.cheap)]", document, meter), "[0]");
+    return meter.spent;
+  };
+  EXPECT_LT(work(10'000), 11 * work(1000));
+}
+
 TEST(JsonSelectTest, AMalformedOrUnsupportedPathIsRefusedWithItsCause) {
   const std::pair<std::string, const char*> cases[] = {
       {"", "position 1: expected a name"},
@@ -277,8 +304,8 @@ TEST(JsonSelectTest, AnExplosivePathStopsSoonAfterTheLimitOfWork) {
       {"$" + Repeated("..*", 20), deep},
       {"$" + Repeated("..*", 20) + ".absent", deep},
       {"$" + Repeated("[0,0,-1]", 50) + "[1:0]", deep},
-      {"$" + Repeated("[?@,?@]", 50) + ".absent", "0"},
-      {Repeated("$[?", 10) + "@.absent" + Repeated("]", 10), wide},
+      {"$" + Repeated("[?@,?@]", 50) + ".absent", deep},
+      {"$[?($[*]<$[*])]", wide},
   };
   for (const auto& [path, document] : cases) {
     LimitedMeter meter(kLimit);

@@ -87,10 +87,11 @@ SIM_TEST(JsonTest, ADocumentCannotGrowBeyondTheValueSizeButCanShrink) {
 
 SIM_TEST(JsonTest, AnExpensivePathEndsAtTheWorkLimit) {
   settings.max_request_size = 4u << 20;
-  Connect().AskWords({"JSON.SET", "d", "$", LargeDocument(1000)});
-  // The filter scans the whole document once for each item.
+  Connect().AskWords({"JSON.SET", "d", "$", LargeDocument(3000)});
+  // The filter compares all items again for each item.
   for (const std::string command : {"JSON.GET", "JSON.MGET", "JSON.DEL"})
-    EXPECT_THAT(Ask(command + " d $.items[?($.done)]"), HasSubstr("may process 64.0 MiB"));
+    EXPECT_THAT(Ask(command + " d $.items[?($.items[*]==$.count)]"),
+                HasSubstr("may process 64.0 MiB"));
 }
 
 SIM_TEST(JsonTest, ADocumentThatOnlyEditsCanBuildIsImported) {

@@ -165,11 +165,8 @@ Status JsonDel(Call& call) {
   if (!target.exists()) return call.ReplyInteger(0);
   if (!target.path().is_root()) {
     ASSIGN_OR_RETURN(const std::vector<json::Match> matches, target.Select());
-    // A filter can select a root that is a scalar.
-    if (matches.empty() || matches.front().depth != 0) {
-      for (const json::Match& match : matches) RETURN_IF_ERROR(target.edit().Remove(match.value));
-      return FinishJsonRemoval(call, target, JsonTarget::WhenEmptied::kRemove);
-    }
+    for (const json::Match& match : matches) RETURN_IF_ERROR(target.edit().Remove(match.value));
+    return FinishJsonRemoval(call, target, JsonTarget::WhenEmptied::kRemove);
   }
   RETURN_IF_ERROR(target.Remove());
   RETURN_IF_ERROR(target.Notify());
