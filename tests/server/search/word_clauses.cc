@@ -127,6 +127,12 @@ Clause ClauseGenerator::DrawTags(const Field& field) {
     texts.push_back(pattern.text);
     tests.push_back(pattern.matches);
   }
+  // The server reads a long list in one scan. No document has the further tags.
+  if (random_.OneIn(4)) {
+    kinds_.emplace_back("many_tags");
+    for (int i = 0; i < 40; ++i)
+      texts.push_back(fmt::format("{}{}", OneOf(random_, {"a", "m"}), i));
+  }
   return {fmt::format("@{}:{{{}}}", field.name, fmt::join(texts, " | ")),
           [&field, tests](const Document& document) {
             return std::ranges::any_of(tests, [&](const WordTest& test) {

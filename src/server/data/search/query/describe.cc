@@ -53,7 +53,10 @@ class QueryPrinter {
     Line(fmt::format("TAG:{} {{{}}}", Name(tag.field), Shown(tag.tag)));
   }
   void operator()(const clause::Pattern& pattern) {
-    Line(fmt::format("{}PATTERN{{{}}}", Scope(pattern.fields), Shown(pattern.glob)));
+    if (const auto* const glob = std::get_if<clause::Glob>(&pattern.form))
+      Line(fmt::format("{}PATTERN{{{}}}", Scope(pattern.fields), Shown(glob->text)));
+    if (const auto* const list = std::get_if<clause::TagList>(&pattern.form))
+      Line(fmt::format("TAG:{} {{{} tags}}", Name(pattern.fields[0]), list->tags.size()));
   }
   void operator()(const clause::Range& range) {
     Line(fmt::format("NUMERIC {{{:f} <= {} <= {:f}}}", range.min, Name(range.field), range.max));

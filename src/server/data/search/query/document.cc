@@ -39,14 +39,18 @@ void Document::MoveTo(DocumentId id, Account& account) {
   account_ = &account;
   if (std::exchange(id_, id) == id) return;
   row_.reset();
+  entries_.reset();
   is_open_ = false;
 }
 
 void Document::Forget() {
   row_.reset();
+  entries_.reset();
+  held_for_entries_ = 0;
   source_.reset();
   is_open_ = false;
   std::string().swap(row_bytes_);
+  std::string().swap(entry_bytes_);
   std::string().swap(loaded_);
 }
 
@@ -58,6 +62,22 @@ Result<Row> Document::row() {
   if (!exists) return DamagedIndex("a posting");
   ASSIGN_OR_RETURN(row_, Row::Decode(row_bytes_));
   return *row_;
+}
+
+Result<const EntryList*> Document::entries() {
+  if (entries_) return &*entries_;
+  ASSIGN_OR_RETURN(const Row its_row, row());
+  types::Records& records = context_.records();
+  ++account_->records;
+  ASSIGN_OR_RETURN(const bool exists,
+                   records.Get(context_.index().keys.EntryList(its_row.key()), entry_bytes_));
+  if (!exists) return DamagedIndex("a row");
+  // A term takes at least four stored bytes, and then a view of 16 bytes.
+  const std::size_t bytes = 5 * entry_bytes_.size();
+  if (bytes > held_for_entries_) RETURN_IF_ERROR(records.Hold(bytes - held_for_entries_));
+  held_for_entries_ = std::max(held_for_entries_, bytes);
+  ASSIGN_OR_RETURN(entries_, EntryList::Decode(entry_bytes_));
+  return &*entries_;
 }
 
 Result<Source*> Document::Open() {

@@ -14,6 +14,7 @@
 #include "search/index_keys.h"
 #include "search/row.h"
 #include "search/source.h"
+#include "search/write/entry_list.h"
 
 namespace beachdb::search {
 
@@ -53,6 +54,8 @@ class Document {
 
   // Returns the row, which has the client's key. It is valid until the reader moves on.
   Result<Row> row();
+  // Returns the terms of the document. They are valid as long as the row.
+  Result<const EntryList*> entries();
   // Returns the first value of a field as the document has it: a number for NUMERIC, and otherwise
   // a string. REQUIRES: the field is no VECTOR.
   Result<Scalar> FirstValue(FieldNumber field);
@@ -79,6 +82,9 @@ class Document {
   DocumentId id_ = 0;
   std::string row_bytes_;
   std::optional<Row> row_;
+  std::string entry_bytes_;
+  std::optional<EntryList> entries_;
+  std::size_t held_for_entries_ = 0;  // for the largest list of this slice
   std::optional<Source> source_;
   bool is_open_ = false;
   std::string loaded_;

@@ -1,5 +1,6 @@
 #include "search/query/field_clauses.h"
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <limits>
@@ -134,17 +135,18 @@ Result<Clause> ParseOneTag(QueryText& text, FieldNumber number) {
   const auto fold = [&](const std::string& tag) {
     return field.is_case_sensitive ? tag : FoldCase(tag);
   };
-  RETURN_IF_ERROR(text.CountClause(1));
+  RETURN_IF_ERROR(text.CountTag());
   const bool has_any_start = text.Take("*");
   if (!has_any_start && text.options().dialect == 2 && text.rest().starts_with("w'")) {
     ASSIGN_OR_RETURN(const std::string glob, TakeWildcard(text));
-    return Clause{clause::Pattern{{number}, fold(glob)}};
+    return Clause{clause::Pattern{{number}, clause::Glob{fold(glob)}}};
   }
   ASSIGN_OR_RETURN(const std::string tag, TakeTagValue(text));
   const bool has_any_end = text.Take("*");
   if (has_any_start || has_any_end) {
-    return Clause{clause::Pattern{
-        {number}, (has_any_start ? "*" : "") + EscapeGlob(fold(tag)) + (has_any_end ? "*" : "")}};
+    clause::Glob glob{(has_any_start ? "*" : "") + EscapeGlob(fold(tag)) +
+                      (has_any_end ? "*" : "")};
+    return Clause{clause::Pattern{{number}, std::move(glob)}};
   }
   if (tag.empty() && !field.indexes_empty) return EmptyIsNotIndexed();
   return Clause{clause::Tag{number, fold(tag)}};
@@ -174,11 +176,27 @@ Result<Clause> ParseTags(QueryText& text, FieldNumber field) {
   const Field& definition = text.schema().fields[field];
   RETURN_IF_ERROR(RequireFieldType(definition, FieldType::kTag));
   std::vector<Clause> tags;
+  clause::TagList plain;
   do {
-    ASSIGN_OR_RETURN(Clause tag, ParseOneTag(text, field));
-    tags.push_back(std::move(tag));
+    ASSIGN_OR_RETURN(Clause one, ParseOneTag(text, field));
+    if (auto* const tag = std::get_if<clause::Tag>(&one.is)) {
+      plain.tags.push_back(std::move(tag->tag));
+    } else {
+      RETURN_IF_ERROR(text.CountClause(1));
+      tags.push_back(std::move(one));
+    }
   } while (text.Take("|"));
   RETURN_IF_ERROR(text.Expect("}"));
+  if (plain.tags.size() > kShortTagListMax) {
+    RETURN_IF_ERROR(text.CountClause(1));
+    std::ranges::sort(plain.tags);
+    tags.push_back({clause::Pattern{{field}, std::move(plain)}});
+  } else {
+    for (std::string& tag : plain.tags) {
+      RETURN_IF_ERROR(text.CountClause(1));
+      tags.push_back({clause::Tag{field, std::move(tag)}});
+    }
+  }
   return UnlessUnindexed(
       definition, tags.size() == 1 ? std::move(tags.front()) : Clause{clause::Or{std::move(tags)}});
 }

@@ -1,11 +1,11 @@
 // The matchers that read lists of postings as they advance: words, tags, missing fields, and rows.
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 #include "base/try.h"
 #include "search/query/cursor.h"
 #include "search/query/matcher.h"
+#include "search/query/scores.h"
 
 namespace beachdb::search {
 namespace {
@@ -22,29 +22,33 @@ class ListMatcher final : public Matcher {
     ASSIGN_OR_RETURN(const DocumentId next, cursor_.Advance(target));
     return also_ != nullptr ? std::min(next, also_->From(target)) : next;
   }
+  Result<DocumentId> SkipTo(DocumentId from) override { return Advance(from); }
 
  private:
   ListCursor cursor_;
   const IdSet* const also_;
 };
 
-// Matches a word or its stem in several fields. For BM25, all its lists form one term.
+// Matches a word or its stem in several fields. For a score, all its lists form one term.
 class WordMatcher final : public Matcher {
  public:
   WordMatcher(QueryContext& context, Account& account, std::vector<ListCursor> cursors,
-              double weight)
-      : context_(context), account_(account), cursors_(std::move(cursors)), weight_(weight) {}
+              Demand demand)
+      : context_(context), account_(account), cursors_(std::move(cursors)), demand_(demand) {}
 
   // Counts the documents that have the term.
   Result<bool> Prepare() override {
-    if (weight_ == 0) return true;
+    if (demand_.weight == 0) return true;
     while (counted_until_ != kNoDocument) {
       if (context_.ShouldYield()) return false;
-      ASSIGN_OR_RETURN(const DocumentId next, Advance(counted_until_));
-      documents_ += next == counted_until_ ? 1 : 0;
-      counted_until_ = std::max(next, counted_until_ + 1);
+      const DocumentId id = counted_until_;
+      ASSIGN_OR_RETURN(counted_until_, Advance(id));
+      if (counted_until_ != id) continue;
+      counted_until_ = count_.Add(id, context_.counters());
+      // After a rewind, one seek reads enough postings for the next measurement.
+      if (counted_until_ != id + 1) Rewind();
     }
-    for (ListCursor& cursor : cursors_) cursor.Rewind();
+    Rewind();
     return true;
   }
 
@@ -59,9 +63,10 @@ class WordMatcher final : public Matcher {
     }
     return first;
   }
+  Result<DocumentId> SkipTo(DocumentId from) override { return Advance(from); }
 
   Status AddTo(Match& match) override {
-    if (weight_ == 0) return OkStatus();
+    if (demand_.weight == 0) return OkStatus();
     double frequency = 0;
     for (const ListCursor& cursor : cursors_) {
       if (!cursor.IsAt(target_)) continue;
@@ -69,10 +74,7 @@ class WordMatcher final : public Matcher {
       frequency +=
           context_.schema().fields[cursor.field()].weight * static_cast<double>(positions.size());
     }
-    ASSIGN_OR_RETURN(const double score,
-                     ScoreTerm(context_, account_, target_, frequency, documents_));
-    match.score += weight_ * score;
-    return OkStatus();
+    return AddScoreOfTerm(context_, account_, demand_, {frequency, count_.documents()}, match);
   }
 
   Status AppendPlaces(std::vector<Place>& out) override {
@@ -86,6 +88,10 @@ class WordMatcher final : public Matcher {
   }
 
  private:
+  void Rewind() {
+    for (ListCursor& cursor : cursors_) cursor.Rewind();
+  }
+
   Result<std::vector<std::uint32_t>> PositionsAt(const ListCursor& cursor) const {
     RETURN_IF_ERROR(context_.Spend(64 + cursor.term().size() + 4 * cursor.value().size()));
     std::vector<std::uint32_t> positions;
@@ -97,9 +103,9 @@ class WordMatcher final : public Matcher {
   QueryContext& context_;
   Account& account_;
   std::vector<ListCursor> cursors_;
-  const double weight_;
+  const Demand demand_;
   DocumentId counted_until_ = 1;
-  std::uint64_t documents_ = 0;
+  DocumentCount count_;
   DocumentId target_ = 0;
 };
 
@@ -113,7 +119,7 @@ MatcherPtr MatchRows(QueryContext& context) {
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Word& word, Demand demand) {
   Account& account = OpenAccount(
       context, "TEXT", word.fields, word.word,
-      demand.weight != 0 ? "counts all its postings for the score, and reads the row of each match"
+      demand.weight != 0 ? "samples its postings for the score, and reads the row of each match"
                          : "reads its lists of postings, and skips ahead in them");
   const ListCursor::Values values = demand.weight != 0 || demand.needs_places
                                         ? ListCursor::Values::kPositions
@@ -130,8 +136,7 @@ Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Word& word, 
       cursors.push_back(std::move(cursor));
     }
   }
-  return MatcherPtr(
-      std::make_unique<WordMatcher>(context, account, std::move(cursors), demand.weight));
+  return MatcherPtr(std::make_unique<WordMatcher>(context, account, std::move(cursors), demand));
 }
 
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Tag& tag, Demand /*demand*/) {
@@ -150,21 +155,6 @@ Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Missing& mis
                                       PlainTerm(TermKind::kMissing), ListCursor::Values::kNone));
   return MatcherPtr(
       std::make_unique<ListMatcher>(std::move(cursor), &context.expired(missing.field)));
-}
-
-Result<double> ScoreTerm(QueryContext& context, Account& account, DocumentId id, double frequency,
-                         std::uint64_t documents) {
-  constexpr double kSaturation = 1.2, kLengthEffect = 0.75;  // k1 and b of BM25
-  const Counters& counters = context.counters();
-  if (frequency <= 0 || counters.words == 0) return 0.0;
-  ASSIGN_OR_RETURN(const Row row, context.Read(id, account).row());
-  const auto all = static_cast<double>(std::max(counters.documents, documents));
-  const auto with_term = static_cast<double>(documents);
-  const double rarity = std::log(1 + (all - with_term + 0.5) / (with_term + 0.5));
-  const double length =
-      static_cast<double>(row.words()) * all / static_cast<double>(counters.words);
-  return rarity * (kSaturation + 1) /
-         (1 + kSaturation * (1 - kLengthEffect + kLengthEffect * length) / frequency);
 }
 
 }  // namespace beachdb::search

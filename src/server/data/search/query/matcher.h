@@ -26,6 +26,10 @@ class Matcher {
   // Returns `target` if that document matches. Otherwise it returns a greater ID before which
   // nothing matches, and which may not match either. REQUIRES: the targets strictly ascend.
   virtual Result<DocumentId> Advance(DocumentId target) = 0;
+  // Returns an ID of at least `from` before which nothing matches. Another clause has ruled out the
+  // IDs before `from`, which may not be a document. REQUIRES: `from` is greater than the latest
+  // target and less than kNoDocument, and no later call has a smaller ID.
+  virtual Result<DocumentId> SkipTo(DocumentId from) { return from; }
 
   // The next two functions describe the document that the latest Advance has matched.
   // Adds the clause's score and distances to the match.
@@ -62,7 +66,7 @@ Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Word& word, 
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Tag& tag, Demand demand);
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Missing& missing,
                                Demand demand);
-// These functions return the matchers that collect their IDs or test rows (sets.cc).
+// These functions return the matchers that collect their IDs (patterns.cc and sets.cc).
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Pattern& pattern,
                                Demand demand);
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Range& range, Demand demand);
@@ -75,9 +79,5 @@ Result<MatcherPtr> MatchClause(QueryContext& context, const clause::VectorRange&
 // Opens the account of a clause on these fields.
 Account& OpenAccount(QueryContext& context, std::string type, std::span<const FieldNumber> fields,
                      std::string_view subject, std::string_view method);
-// Returns the BM25 score of a term that `documents` documents have. The matching document has it
-// `frequency` times, where each occurrence counts with the weight of its field.
-Result<double> ScoreTerm(QueryContext& context, Account& account, DocumentId id, double frequency,
-                         std::uint64_t documents);
 
 }  // namespace beachdb::search

@@ -23,7 +23,7 @@ struct Match {
 // Lifetime: the context and the query must outlive it.
 class Matches {
  public:
-  // Scores cost a row for each match, and a pass over the postings of each word.
+  // Scores cost a row for each match, and a sample of the postings of each word.
   enum class Scores : std::uint8_t { kOmit, kCompute };
   enum class Step : std::uint8_t { kMatch, kYield, kEnd };
 

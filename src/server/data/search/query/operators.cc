@@ -80,14 +80,20 @@ class AllMatcher final : public ParentMatcher {
         proximity_(proximity) {}
 
   Result<DocumentId> Advance(DocumentId target) override {
-    for (const MatcherPtr& child : children()) {
+    if (target < bound_) return bound_;
+    for (std::size_t i = 0; i < children().size(); ++i) {
       RETURN_IF_ERROR(context().Spend(kChildWork));
-      ASSIGN_OR_RETURN(const DocumentId next, child->Advance(target));
-      if (next != target) return next;
+      ASSIGN_OR_RETURN(bound_, children()[i]->Advance(target));
+      // Two common children may keep refuting each other, while a later one could skip far ahead.
+      if (bound_ != target) return SkipChildrenFrom(i + 1);
     }
     if (!proximity_.applies()) return target;
     ASSIGN_OR_RETURN(const bool is_near, CheckPlaces());
     return is_near ? target : target + 1;
+  }
+  Result<DocumentId> SkipTo(DocumentId from) override {
+    bound_ = std::max(bound_, from);
+    return SkipChildrenFrom(0);
   }
   Status AddTo(Match& match) override {
     for (const MatcherPtr& child : children()) RETURN_IF_ERROR(child->AddTo(match));
@@ -99,6 +105,14 @@ class AllMatcher final : public ParentMatcher {
   }
 
  private:
+  Result<DocumentId> SkipChildrenFrom(std::size_t first) {
+    for (std::size_t i = first; i < children().size() && bound_ != kNoDocument; ++i) {
+      RETURN_IF_ERROR(context().Spend(kChildWork));
+      ASSIGN_OR_RETURN(bound_, children()[i]->SkipTo(bound_));
+    }
+    return bound_;
+  }
+
   // The check of one document cannot pause, so its steps have a limit.
   Result<bool> CheckPlaces() {
     constexpr std::uint64_t kStepsMax = 1u << 24;
@@ -122,6 +136,7 @@ class AllMatcher final : public ParentMatcher {
 
   const std::vector<Matcher*> placed_;
   const Proximity proximity_;
+  DocumentId bound_ = 0;  // No further document before this ID matches.
 };
 
 class AnyMatcher final : public ParentMatcher {
@@ -132,12 +147,9 @@ class AnyMatcher final : public ParentMatcher {
   }
 
   Result<DocumentId> Advance(DocumentId target) override {
-    for (const std::size_t i : matched_) waiting_.emplace(0, i);
-    matched_.clear();
-    while (!waiting_.empty() && waiting_.top().first <= target) {
-      RETURN_IF_ERROR(context().Spend(kChildWork * std::bit_width(children().size())));
-      const std::size_t i = waiting_.top().second;
-      waiting_.pop();
+    ForgetMatched();
+    while (first_bound() <= target) {
+      ASSIGN_OR_RETURN(const std::size_t i, TakeFirst());
       ASSIGN_OR_RETURN(const DocumentId next, children()[i]->Advance(target));
       if (next == target) {
         matched_.push_back(i);
@@ -145,8 +157,16 @@ class AnyMatcher final : public ParentMatcher {
         waiting_.emplace(next, i);
       }
     }
-    if (!matched_.empty()) return target;
-    return waiting_.empty() ? kNoDocument : waiting_.top().first;
+    return matched_.empty() ? first_bound() : target;
+  }
+  Result<DocumentId> SkipTo(DocumentId from) override {
+    ForgetMatched();
+    while (first_bound() < from) {
+      ASSIGN_OR_RETURN(const std::size_t i, TakeFirst());
+      ASSIGN_OR_RETURN(const DocumentId next, children()[i]->SkipTo(from));
+      if (next != kNoDocument) waiting_.emplace(next, i);
+    }
+    return first_bound();
   }
   // The scores are added in a fixed order, so that equal documents get equal sums.
   Status AddTo(Match& match) override {
@@ -161,6 +181,19 @@ class AnyMatcher final : public ParentMatcher {
 
  private:
   using Bound = std::pair<DocumentId, std::size_t>;  // The child matches nothing before this ID.
+
+  DocumentId first_bound() const { return waiting_.empty() ? kNoDocument : waiting_.top().first; }
+  void ForgetMatched() {
+    for (const std::size_t i : matched_) waiting_.emplace(0, i);
+    matched_.clear();
+  }
+  // Removes the waiting child with the lowest bound, and returns its position.
+  Result<std::size_t> TakeFirst() {
+    RETURN_IF_ERROR(context().Spend(kChildWork * std::bit_width(children().size())));
+    const std::size_t i = waiting_.top().second;
+    waiting_.pop();
+    return i;
+  }
 
   std::priority_queue<Bound, std::vector<Bound>, std::greater<>> waiting_;
   std::vector<std::size_t> matched_;

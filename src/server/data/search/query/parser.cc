@@ -250,7 +250,7 @@ class QueryParser {
   Result<Parsed> PatternOf(std::string glob) {
     RETURN_IF_ERROR(text_.CountClause(fields_.size()));
     query_.has_text = true;
-    return Parsed(Clause{clause::Pattern{fields_, std::move(glob)}});
+    return Parsed(Clause{clause::Pattern{fields_, clause::Glob{std::move(glob)}}});
   }
 
   Result<Clause> WordOf(std::string word, std::optional<std::string> stem) {

@@ -108,6 +108,10 @@ TEST(QueryParserTest, AQueryMayReachEachLimitButNotExceedIt) {
   EXPECT_THAT(Tree(words), HasSubstr("INTERSECT"));
   EXPECT_THAT(Tree(words + "x"), HasSubstr("more than 1024 clauses"));
   EXPECT_THAT(Tree(words + "@f:the"), HasSubstr("more than 1024 clauses"));
+  std::string tags = "@t:{x";
+  for (std::size_t i = 1; i < kTagsMax; ++i) tags += "|x";
+  EXPECT_EQ(Tree(tags + "}"), "TAG:@t {65536 tags}");
+  EXPECT_THAT(Tree(tags + "} @t:{y}"), HasSubstr("more than 65536 tags"));
   EXPECT_THAT(Tree("@t:{$large}"), HasSubstr("TAG"));
   EXPECT_THAT(Tree("@t:{$large|$large}"), HasSubstr("too long with its parameters"));
 }

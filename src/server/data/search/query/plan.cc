@@ -14,7 +14,7 @@ namespace beachdb::search {
 namespace {
 
 // How a clause finds its documents, from the cheapest way to none at all.
-enum class Reach : std::uint8_t { kLists, kNumbers, kCodes, kOnlyTests };
+enum class Reach : std::uint8_t { kLists, kCollects, kCodes, kOnlyTests };
 
 template <typename... Kinds>
 bool IsClause(const Clause& clause) {
@@ -35,7 +35,7 @@ Reach ReachOf(const Clause& clause) {
   if (IsClause<clause::Everything, clause::Not, clause::Optional, clause::Radius>(clause))
     return Reach::kOnlyTests;
   if (IsClause<clause::VectorRange>(clause)) return Reach::kCodes;
-  return IsClause<clause::Range>(clause) ? Reach::kNumbers : Reach::kLists;
+  return IsClause<clause::Range, clause::Pattern>(clause) ? Reach::kCollects : Reach::kLists;
 }
 
 // Returns whether each match of the clause has words, so that SLOP and INORDER concern it.
@@ -46,7 +46,7 @@ bool HasPlaces(const Schema& schema, const Clause& clause) {
   if (const auto* const any = std::get_if<clause::Or>(&clause.is))
     return std::ranges::all_of(any->children, has_places);
   if (const auto* const pattern = std::get_if<clause::Pattern>(&clause.is))
-    return pattern->fields.empty() || schema.fields[pattern->fields[0]].type == FieldType::kText;
+    return pattern->IsOnText(schema);
   return IsClause<clause::Word>(clause);
 }
 
@@ -64,6 +64,13 @@ Result<MatcherPtr> PlanIntersection(QueryContext& context, const clause::And& al
       all.proximity.applies() && std::count(has_places.begin(), has_places.end(), true) > 1;
   const bool needs_places = demand.needs_places || checks_places;
   std::vector<MatcherPtr> children;
+  // A leading clause that collects would read all its postings. If the rows lead instead, all such
+  // clauses collect at the same pace, and the rarest one finishes first.
+  if (!demand.is_narrowed && order.size() > 1 && order[0].first == Reach::kCollects &&
+      order[1].first == Reach::kCollects) {
+    children.push_back(MatchRows(context));
+    demand.is_narrowed = true;
+  }
   std::vector<Matcher*> placed(all.children.size());
   for (const auto& [reach, i] : order) {
     demand.needs_places = needs_places && has_places[i];

@@ -19,6 +19,9 @@ namespace beachdb::search {
 // The limit on bytes includes each use of a parameter other than a vector.
 inline constexpr std::size_t kQueryBytesMax = 1u << 20;
 inline constexpr std::size_t kClausesMax = 1024;
+// Each tag of a short list is a clause with its own cursor. A longer list is one clause.
+inline constexpr std::size_t kShortTagListMax = 32;
+inline constexpr std::size_t kTagsMax = 65536;
 inline constexpr std::size_t kQueryDepthMax = 128;
 // A word needs up to three lists of postings in each field in which it may occur.
 inline constexpr std::size_t kPostingListsMax = 8192;
@@ -67,9 +70,20 @@ struct Tag {
   FieldNumber field = 0;
   std::string tag;
 };
+struct Glob {
+  std::string text;  // in the syntax of KEYS
+};
+struct TagList {
+  std::vector<std::string> tags;  // in ascending order
+};
+// Matches a set of words or tags, whose postings are read in one scan of each field.
 struct Pattern {
+  bool IsOnText(const Schema& schema) const {
+    return fields.empty() || schema.fields[fields[0]].type == FieldType::kText;
+  }
+
   std::vector<FieldNumber> fields;
-  std::string glob;  // in the syntax of KEYS
+  std::variant<Glob, TagList> form;
 };
 // Both bounds are inclusive. The parser replaces an exclusive bound with the adjacent double.
 struct Range {

@@ -154,6 +154,11 @@ Status QueryText::CountClause(std::size_t posting_lists) {
                   kPostingListsMax));
 }
 
+Status QueryText::CountTag() {
+  if (++tags_ <= kTagsMax) return OkStatus();
+  return InvalidQuery(fmt::format("the query has more than {} tags: split it", kTagsMax));
+}
+
 Error QueryText::SyntaxError(std::string_view why) const {
   return InvalidQuery(fmt::format("Syntax error at offset {} near {}: {}",
                                   text_.size() - rest_.size(),

@@ -50,6 +50,7 @@ class QueryText {
 
   // Counts a clause and its lists of postings against the limits.
   Status CountClause(std::size_t posting_lists);
+  Status CountTag();
   // These functions return errors that name the present position.
   Error SyntaxError(std::string_view why) const;
   Status RequireDialect2(std::string_view feature) const;
@@ -65,6 +66,7 @@ class QueryText {
   const QueryOptions& options_;
   std::size_t bytes_;
   std::size_t clauses_ = 0;
+  std::size_t tags_ = 0;
   std::size_t posting_lists_ = 0;
 };
 
