@@ -70,7 +70,7 @@ std::string ClauseGenerator::DrawLiteral(const std::string& word, Case letter_ca
   const std::string written = DrawCase(word, letter_case);
   if (dialect_ == 1 || !random_.OneIn(4)) return Escaped(written);
   kinds_.emplace_back("literal_parameter");
-  return AddParameter(written);
+  return AddParameter(random_.OneIn(2) ? written : Escaped(written));
 }
 
 // REQUIRES: the word has at least two bytes, and the form in which the index stores it.

@@ -96,33 +96,20 @@ Result<Clause> ParseVectorRange(QueryText& text, FieldNumber field) {
   return Clause{clause::VectorRange{{field, blob, std::nullopt}, radius}};
 }
 
-// In a tag, a backslash escapes only punctuation and spaces.
-bool EscapesInTag(std::string_view rest) {
-  return rest.size() > 1 && rest[0] == '\\' &&
-         (SeparatesWords(rest[1]) || rest[1] == '\\' || rest[1] == '_');
-}
-
 Result<std::string> TakeTagValue(QueryText& text) {
   text.Take("");
   std::string_view& rest = text.rest();
-  std::string tag;
-  if (rest.starts_with('$')) {
-    ASSIGN_OR_RETURN(tag, text.TakeParameter());
-    return tag;
-  }
+  if (rest.starts_with('$')) return text.TakeLiteralParameter();
   if (rest.starts_with('"') || (rest.starts_with('\'') && text.options().dialect == 2)) {
-    ASSIGN_OR_RETURN(std::string_view quoted, text.TakeQuoted());
-    for (; !quoted.empty(); quoted.remove_prefix(1)) {
-      if (EscapesInTag(quoted)) quoted.remove_prefix(1);
-      tag += quoted.front();
-    }
-    return tag;
+    ASSIGN_OR_RETURN(const std::string_view quoted, text.TakeQuoted());
+    return WithoutEscapes(quoted);
   }
+  std::string tag;
   constexpr std::string_view kEndsOfTag = "|{}*";
   std::size_t size = 0;  // without the trailing spaces
   for (; !rest.empty() && kEndsOfTag.find(rest[0]) == std::string::npos; rest.remove_prefix(1)) {
     if (!IsQuerySpace(rest.front())) size = tag.size() + 1;
-    if (EscapesInTag(rest)) rest.remove_prefix(1);
+    if (StartsWithEscape(rest)) rest.remove_prefix(1);
     tag += rest.front();
   }
   if (size == 0) return text.SyntaxError("expected a tag");

@@ -226,7 +226,7 @@ class QueryParser {
     const bool has_any_start = text_.Take("*");
     std::string word;
     if (text_.rest().starts_with('$')) {
-      ASSIGN_OR_RETURN(word, text_.TakeParameter());
+      ASSIGN_OR_RETURN(word, text_.TakeLiteralParameter());
     } else if (text_.AtWord() || text_.AtNumber()) {
       word = text_.TakeWordOrNumber();
     } else {

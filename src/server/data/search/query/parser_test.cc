@@ -21,9 +21,10 @@ std::string Tree(std::string_view text, int dialect = 2) {
       "L2"};
   const Schema schema = Schema::Parse(definition).value();
   const std::string large(kQueryBytesMax / 2, 'x');
-  const QueryOptions options{.dialect = dialect,
-                             .parameters = {{"p", "A|b*"}, {"two", "2"}, {"large", large}},
-                             .is_verbatim = true};
+  const QueryOptions options{
+      .dialect = dialect,
+      .parameters = {{"p", "A|b*"}, {"two", "2"}, {"e", R"(a\.b\c)"}, {"large", large}},
+      .is_verbatim = true};
   const Result<Query> query = Query::Parse(text, schema, options);
   if (!query.ok()) return query.error().message();
   std::string line;
@@ -57,6 +58,7 @@ TEST(QueryParserTest, EscapesQuotesAndParametersGiveLiteralValues) {
       {R"(@t:{ New York | a\-b\} })", "UNION { TAG:@t {new york} TAG:@t {a-b}} }"},
       {R"(@t:{"x|y*"})", "TAG:@t {x|y*}"},
       {"@t:{$p}", "TAG:@t {a|b*}"},
+      {"@t:{$e} @f:$e", R"(INTERSECT { TAG:@t {a.b\\c} @f:a.b\\c })"},
       {"@t:{*x*}", "@t:PATTERN{*x*}"},
       {R"(@f:users\.42)", "@f:users.42"},
       {"@f|g:w'A?c*'", "PATTERN{a?c*}"},

@@ -16,6 +16,20 @@ namespace beachdb::search {
 
 bool IsQuerySpace(char byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
 
+bool StartsWithEscape(std::string_view text) {
+  return text.size() > 1 && text[0] == '\\' &&
+         (SeparatesWords(text[1]) || text[1] == '\\' || text[1] == '_');
+}
+
+std::string WithoutEscapes(std::string_view text) {
+  std::string literal;
+  for (; !text.empty(); text.remove_prefix(1)) {
+    if (StartsWithEscape(text)) text.remove_prefix(1);
+    literal += text.front();
+  }
+  return literal;
+}
+
 void QueryText::SkipSpaces() {
   while (!rest_.empty() && IsQuerySpace(rest_.front())) rest_.remove_prefix(1);
 }
@@ -101,6 +115,11 @@ Result<std::string_view> QueryText::TakeParameter() {
   if (bytes_ <= kQueryBytesMax) return value;
   return InvalidQuery(fmt::format("the query is too long with its parameters: the limit is {}",
                                   FormatBytes(kQueryBytesMax)));
+}
+
+Result<std::string> QueryText::TakeLiteralParameter() {
+  ASSIGN_OR_RETURN(const std::string_view value, TakeParameter());
+  return WithoutEscapes(value);
 }
 
 Result<std::string> QueryText::TakeArgument() {

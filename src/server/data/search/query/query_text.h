@@ -40,6 +40,8 @@ class QueryText {
   Result<std::string_view> TakeQuoted();
   // Takes `$name`, and returns the value of the parameter.
   Result<std::string_view> TakeParameter();
+  // Works like TakeParameter for a word or a tag, and removes its escapes.
+  Result<std::string> TakeLiteralParameter();
   // Works like TakeParameter for a value that is not copied, and so does not count as text.
   Result<std::string_view> TakeBlob();
   // Takes a number, a keyword or a parameter within brackets or attributes.
@@ -71,5 +73,9 @@ class QueryText {
 };
 
 bool IsQuerySpace(char byte);
+// In a tag or a parameter, a backslash escapes only punctuation and spaces. These two functions
+// return whether the text starts with such an escape, and the text without its escapes.
+bool StartsWithEscape(std::string_view text);
+std::string WithoutEscapes(std::string_view text);
 
 }  // namespace beachdb::search
