@@ -112,6 +112,7 @@ CLUSTER_TEST(SearchExamplesTest, ReturnShowsFieldsAndPathsUnderTheirNames) {
       {
           {"FT.CREATE h SCHEMA size AS n NUMERIC\nHSET a size 1.50 other x", "OK, 2"},
           {"FT.SEARCH h * RETURN 3 @n other n", R"([1 "a" ["n" "1.50" "other" "x"]])"},
+          {"FT.SEARCH h * RETURN 4 __key @__key AS k", R"([1 "a" ["__key" "a" "k" "a"]])"},
           {"FT.SEARCH h * RETURN 0", R"([1 "a"])"},
           {"FT.SEARCH h * NOCONTENT RETURN 1 n", R"([1 "a"])"},
           {"FT.SEARCH h * RETURN 1 n WITHSORTKEYS SORTBY @n WITHSCORES WITHOUTCOUNT",

@@ -29,6 +29,7 @@ struct ReturnedValue {
   search::Selector selector = {};
   // If this position in Query::distance_names is set, the selector is unused.
   std::optional<std::size_t> distance = {};
+  bool is_key = false;  // If true, the value is the document's key.
 };
 
 // Says which matches FT.SEARCH returns, and which of their values.
@@ -112,6 +113,7 @@ Status AddReturnedValue(const OpenedQuery& opened, std::string_view source, std:
     value.distance = static_cast<std::size_t>(found - distances.begin());
   } else {
     ASSIGN_OR_RETURN(value.selector, search::Selector::Of(opened.index.schema, source));
+    value.is_key = source == "__key" && !value.selector.field;
   }
   return OkStatus();
 }
@@ -280,6 +282,9 @@ class SearchTask final : public QueryTask {
       const std::optional<double> distance = hit.match.distances[*value.distance];
       if (!distance) return OkStatus();
       reply.Bytes(value.name).Bytes(fmt::format("{:.12g}", *distance));
+    } else if (value.is_key) {
+      ASSIGN_OR_RETURN(const search::Row row, document.row());
+      reply.Bytes(value.name).Bytes(row.key());
     } else {
       ASSIGN_OR_RETURN(const std::optional<search::Loaded> loaded, document.Load(value.selector));
       if (!loaded) return OkStatus();
