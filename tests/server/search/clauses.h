@@ -76,6 +76,7 @@ class ClauseGenerator {
   Clause DrawPhrase(const Scope& scope);
   Clause DrawNearWords(const Scope& scope, Spelling spelling);
   Pattern DrawPattern(const std::string& word, Case letter_case);
+  Pattern DrawFuzzy(const std::string& word);
   std::string DrawCase(const std::string& word, Case letter_case);
   std::string DrawLiteral(const std::string& word, Case letter_case);
 

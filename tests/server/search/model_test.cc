@@ -51,7 +51,7 @@ TEST(SearchModelTest, AServerAgreesWithBruteForce) {
       "evictions alterations drops dropped_documents flushes removals_on_full_disks "
       "drops_on_full_disks queries_in_scripts wildcard quoted_tag upper_case literal_parameter "
       "one_number comparison weight several_fields infields inkeys filter geofilter "
-      "slop_attributes slop_options many_tags");
+      "slop_attributes slop_options many_tags fuzzy");
   for (const std::string& form : WriteForms()) situations.push_back("form " + form);
   RunHistories(Topology::kServer, SampleSize(24, 8), situations);
 }
@@ -66,7 +66,7 @@ TEST(SearchModelTest, NoQuerySeesAnExpiredFieldBeforeItsCleanup) {
 TEST(SearchModelTest, ScoresAgreeWithBruteForceInEveryOrder) {
   RunHistories(Topology::kServer, SampleSize(12, 6),
                PartsOf("scores sorted_scores nearest_scores sorted_nearest_scores added_scores and "
-                       "or not optional weight word phrase prefix slop_attributes inkeys"),
+                       "or not optional weight word phrase prefix fuzzy slop_attributes inkeys"),
                &History::PlayScores);
 }
 

@@ -25,6 +25,22 @@ Clause ForAnySentence(std::string text, const std::vector<const Field*>& fields,
           }};
 }
 
+// Returns the Levenshtein distance. The only character with several bytes is "ä".
+std::size_t EditsBetween(std::string a, std::string b) {
+  std::erase(a, '\xc3');
+  std::erase(b, '\xc3');
+  std::vector edits(a.size() + 1, std::vector<std::size_t>(b.size() + 1));
+  for (std::size_t i = 0; i <= a.size(); ++i) {
+    for (std::size_t j = 0; j <= b.size(); ++j) {
+      edits[i][j] = i == 0 || j == 0
+                        ? i + j
+                        : std::min({edits[i - 1][j] + 1, edits[i][j - 1] + 1,
+                                    edits[i - 1][j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1)});
+    }
+  }
+  return edits.back().back();
+}
+
 // The words of a query with SLOP or INORDER. Without an order, their stems differ.
 struct NearWords {
   // Tries every choice of one position for each word after those that are `chosen`.
@@ -106,6 +122,16 @@ ClauseGenerator::Pattern ClauseGenerator::DrawPattern(const std::string& word, C
           [part](const std::string& one) { return one.find(part) != std::string::npos; }};
 }
 
+ClauseGenerator::Pattern ClauseGenerator::DrawFuzzy(const std::string& word) {
+  kinds_.emplace_back("fuzzy");
+  std::string typed = word;
+  const std::size_t at = 2 + random_.Uniform(word.size() - 1), erased = random_.Uniform(3);
+  typed.replace(at, erased, OneOf(random_, {"", "s", "ä"}));
+  const std::string signs(1 + random_.Uniform(3), '%');
+  return {signs + DrawLiteral(typed, Case::kIsIgnored) + signs,
+          [=](const std::string& one) { return EditsBetween(typed, one) <= signs.size(); }};
+}
+
 Clause ClauseGenerator::DrawTags(const Field& field) {
   const Case letter_case = field.is_case_sensitive ? Case::kMatters : Case::kIsIgnored;
   Words texts;
@@ -174,8 +200,9 @@ Clause ClauseGenerator::DrawTerm(const Field& field) {
   if (random_.OneIn(4)) return DrawPhrase(scope);
   if (random_.OneIn(5)) return DrawNearWords(scope, Spelling::kAttributes);
   const std::string word = DrawWord(random_), folded = Folded(word);
-  if (random_.OneIn(3)) {
-    const Pattern pattern = DrawPattern(folded, Case::kIsIgnored);
+  if (random_.OneIn(2)) {
+    const Pattern pattern =
+        random_.OneIn(3) ? DrawFuzzy(folded) : DrawPattern(folded, Case::kIsIgnored);
     Clause clause = ForAnySentence(scope.text + pattern.text, scope.fields,
                                    [pattern](const Field& /*field*/, const Words& sentence) {
                                      return std::ranges::any_of(sentence, pattern.matches);

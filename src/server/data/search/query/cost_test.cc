@@ -49,25 +49,17 @@ TEST(ClauseCostTest, TenTimesTheDocumentsCostLittleMoreBesideARareClause) {
     EXPECT_EQ(large.Search(text).value().total, total);
     EXPECT_LE(large.memory.accesses, 2 * small.memory.accesses);
   };
-  const std::vector<std::string> common = {"@t:{all}",
-                                           "@t:{even|odd}",
-                                           LongList("all"),
-                                           "@t:{own*}",
-                                           "shell",
-                                           "\"sea shells\"",
-                                           "wor*",
-                                           "*ells",
-                                           "w'w?rd*'",
-                                           "(wor* | sea)",
-                                           "@n:[-inf inf]",
-                                           "@g:[1 1 5 km]",
-                                           "@v:[VECTOR_RANGE 9 $q]",
-                                           "-@t:{absent}",
-                                           "-*ish",
-                                           "-ismissing(@t)",
-                                           "~wor*"};
-  const std::vector<std::string> rare = {"@t:{rare}", LongList("rare"), "@t:{rar*}",
-                                         "needle",    "need*",          "@n:[-1 -1]"};
+  const std::vector<std::string> common = {"@t:{all}",       "@t:{even|odd}",
+                                           LongList("all"),  "@t:{own*}",
+                                           "shell",          "\"sea shells\"",
+                                           "wor*",           "*ells",
+                                           "%shels%",        "w'w?rd*'",
+                                           "(wor* | sea)",   "@n:[-inf inf]",
+                                           "@g:[1 1 5 km]",  "@v:[VECTOR_RANGE 9 $q]",
+                                           "-@t:{absent}",   "-*ish",
+                                           "-ismissing(@t)", "~wor*"};
+  const std::vector<std::string> rare = {"@t:{rare}", LongList("rare"), "@t:{rar*}", "needle",
+                                         "need*",     "%nedle%",        "@n:[-1 -1]"};
   for (const std::string& narrow : rare) {
     for (const std::string& wide : common) {
       expect_equal_costs(fmt::format("{} {}", wide, narrow), 4);

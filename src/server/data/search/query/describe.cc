@@ -55,6 +55,8 @@ class QueryPrinter {
   void operator()(const clause::Pattern& pattern) {
     if (const auto* const glob = std::get_if<clause::Glob>(&pattern.form))
       Line(fmt::format("{}PATTERN{{{}}}", Scope(pattern.fields), Shown(glob->text)));
+    if (const auto* const fuzzy = std::get_if<clause::Fuzzy>(&pattern.form))
+      Line(fmt::format("{}FUZZY{{{}}}", Scope(pattern.fields), Shown(fuzzy->word)));
     if (const auto* const list = std::get_if<clause::TagList>(&pattern.form))
       Line(fmt::format("TAG:{} {{{} tags}}", Name(pattern.fields[0]), list->tags.size()));
   }

@@ -137,9 +137,9 @@ class QueryParser {
       return inner;
     }
     if (next == '"' || next == '\'') return ParsePhrase();
-    if (next == '%') return InvalidQuery("fuzzy terms such as %word% are not supported");
+    if (next == '%') return ParseFuzzy();
     if (text_.Take("ismissing(")) return Lift(ParseMissing(text_));
-    if (next == '*' || next == '$' || text_.AtWord() || text_.AtNumber())
+    if (next == '*' || AtLiteral())
       return is_dialect_1() && AtPlainWord() ? ParseWordList() : ParseTerm();
     return text_.SyntaxError("expected a word, a field or `(`");
   }
@@ -221,24 +221,21 @@ class QueryParser {
   Result<Parsed> ParseTerm() {
     if (!is_dialect_1() && text_.rest().starts_with("w'")) {
       ASSIGN_OR_RETURN(const std::string glob, TakeWildcard(text_));
-      return PatternOf(FoldCase(glob));
+      return PatternOf(clause::Glob{FoldCase(glob)});
     }
     const bool has_any_start = text_.Take("*");
-    std::string word;
-    if (text_.rest().starts_with('$')) {
-      ASSIGN_OR_RETURN(word, text_.TakeLiteralParameter());
-    } else if (text_.AtWord() || text_.AtNumber()) {
-      word = text_.TakeWordOrNumber();
-    } else {
+    if (!AtLiteral()) {
       if (is_in_field_) return text_.SyntaxError("`*` needs a word before or after it");
       if (depth_ > 1) RETURN_IF_ERROR(text_.RequireDialect2("`*` within a clause"));
       RETURN_IF_ERROR(text_.CountClause(0));
       return Parsed(Clause{clause::Everything{}});
     }
-    word = FoldCase(word);
+    ASSIGN_OR_RETURN(std::string word, TakeLiteral());
     const bool has_any_end = text_.rest().starts_with('*') && text_.Take("*");
-    if (has_any_start || has_any_end)
-      return PatternOf((has_any_start ? "*" : "") + EscapeGlob(word) + (has_any_end ? "*" : ""));
+    if (has_any_start || has_any_end) {
+      return PatternOf(
+          clause::Glob{(has_any_start ? "*" : "") + EscapeGlob(word) + (has_any_end ? "*" : "")});
+    }
     if (!options_.keeps_stop_words && analyzer_.IsStopWord(word)) return Parsed();
     std::optional<std::string> stem;
     if (!options_.is_verbatim && !word.empty()) {
@@ -247,10 +244,33 @@ class QueryParser {
     return Lift(WordOf(std::move(word), std::move(stem)));
   }
 
-  Result<Parsed> PatternOf(std::string glob) {
+  bool AtLiteral() { return text_.rest().starts_with('$') || text_.AtWord() || text_.AtNumber(); }
+
+  // Takes a word or a parameter, and returns it in the form in which the index stores words.
+  Result<std::string> TakeLiteral() {
+    if (!text_.rest().starts_with('$')) return FoldCase(text_.TakeWordOrNumber());
+    ASSIGN_OR_RETURN(const std::string word, text_.TakeLiteralParameter());
+    return FoldCase(word);
+  }
+
+  // Parses a word between as many percent signs as it may have edits.
+  Result<Parsed> ParseFuzzy() {
+    constexpr std::size_t kEditsMax = 3;
+    std::size_t edits = 0;
+    while (text_.Take("%")) ++edits;
+    if (edits > kEditsMax) return text_.SyntaxError("a fuzzy term allows at most three edits");
+    if (!AtLiteral()) return text_.SyntaxError("expected a word after `%`");
+    ASSIGN_OR_RETURN(std::string word, TakeLiteral());
+    for (std::size_t i = 0; i < edits; ++i) RETURN_IF_ERROR(text_.Expect("%"));
+    if (word.size() <= kFuzzyBytesMax) return PatternOf(clause::Fuzzy{std::move(word), edits});
+    return InvalidQuery(
+        fmt::format("a fuzzy term may have at most {} bytes: shorten it", kFuzzyBytesMax));
+  }
+
+  Result<Parsed> PatternOf(clause::Pattern::Form form) {
     RETURN_IF_ERROR(text_.CountClause(fields_.size()));
     query_.has_text = true;
-    return Parsed(Clause{clause::Pattern{fields_, clause::Glob{std::move(glob)}}});
+    return Parsed(Clause{clause::Pattern{fields_, std::move(form)}});
   }
 
   Result<Clause> WordOf(std::string word, std::optional<std::string> stem) {

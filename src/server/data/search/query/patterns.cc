@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "search/query/collector.h"
+#include "search/query/fuzzy.h"
 #include "search/query/scores.h"
 
 namespace beachdb::search {
@@ -27,6 +28,15 @@ Result<WordVerdict> JudgeBy(QueryContext& context, const clause::Glob& glob,
   if (fits) return WordVerdict{*fits};
   return InvalidQuery(
       fmt::format("a pattern needs over {} comparisons for one word: shorten it", kStepsMax));
+}
+
+Result<WordVerdict> JudgeBy(QueryContext& context, const clause::Fuzzy& fuzzy,
+                            std::string_view word) {
+  constexpr std::uint64_t kStepWork = 8;
+  std::uint64_t steps = 8 + fuzzy.word.size();
+  WordVerdict verdict = JudgeFuzzily(fuzzy, word, steps);
+  RETURN_IF_ERROR(context.Spend(kStepWork * steps));
+  return verdict;
 }
 
 Result<WordVerdict> JudgeBy(QueryContext& context, const clause::TagList& list,
@@ -187,6 +197,10 @@ Account& AccountOf(QueryContext& context, const clause::Pattern& pattern, Demand
     method = PrefixOfWords(pattern).empty()
                  ? "visits every distinct term, and collects those that fit"
                  : "collects the postings of the terms with its prefix";
+  } else if (const auto* const fuzzy = std::get_if<clause::Fuzzy>(&pattern.form)) {
+    type = "FUZZY";
+    subject = fuzzy->word;
+    method = "visits the terms with a similar start, and collects those that fit";
   }
   if (demand.is_narrowed)
     method = "tests documents, until it has collected its terms at equal cost";
@@ -203,7 +217,7 @@ Result<WordVerdict> JudgeWord(QueryContext& context, const clause::Pattern& patt
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Pattern& pattern,
                                Demand demand) {
   if (demand.needs_places)
-    return InvalidQuery("SLOP and INORDER are not supported for patterns such as word*");
+    return InvalidQuery("SLOP and INORDER are not supported for patterns such as word* and %word%");
   if (!pattern.IsOnText(context.schema())) demand.weight = 0;
   if (const auto* const list = std::get_if<clause::TagList>(&pattern.form)) {
     std::size_t bytes = list->tags.capacity() * sizeof(std::string);

@@ -22,6 +22,7 @@ inline constexpr std::size_t kClausesMax = 1024;
 // Each tag of a short list is a clause with its own cursor. A longer list is one clause.
 inline constexpr std::size_t kShortTagListMax = 32;
 inline constexpr std::size_t kTagsMax = 65536;
+inline constexpr std::size_t kFuzzyBytesMax = 256;
 inline constexpr std::size_t kQueryDepthMax = 128;
 // A word needs up to three lists of postings in each field in which it may occur.
 inline constexpr std::size_t kPostingListsMax = 8192;
@@ -73,17 +74,23 @@ struct Tag {
 struct Glob {
   std::string text;  // in the syntax of KEYS
 };
+struct Fuzzy {
+  std::string word;
+  std::size_t edits = 1;
+};
 struct TagList {
   std::vector<std::string> tags;  // in ascending order
 };
 // Matches a set of words or tags, whose postings are read in one scan of each field.
 struct Pattern {
+  using Form = std::variant<Glob, Fuzzy, TagList>;
+
   bool IsOnText(const Schema& schema) const {
     return fields.empty() || schema.fields[fields[0]].type == FieldType::kText;
   }
 
   std::vector<FieldNumber> fields;
-  std::variant<Glob, TagList> form;
+  Form form;
 };
 // Both bounds are inclusive. The parser replaces an exclusive bound with the adjacent double.
 struct Range {
