@@ -144,7 +144,8 @@ Clause ClauseGenerator::DrawUnweightedTree(int depth) {
             [a, b](const Document& one) { return a.matches(one) && b.matches(one); }, sum};
   }
   return {fmt::format("({}) | ({})", a.text, b.text),
-          [a, b](const Document& one) { return a.matches(one) || b.matches(one); }, sum};
+          [a, b](const Document& one) { return a.matches(one) || b.matches(one); },
+          ScoreOfUnion(ScoreIfItMatches(a), ScoreIfItMatches(b))};
 }
 
 Clause ClauseGenerator::DrawLeaf() {

@@ -301,9 +301,24 @@ void AskForAggregation(Random& random, const Index& index, const Field& field,
 std::map<std::string, double> ScoresOf(const Index& index, const Clause& filter,
                                        const Matches& matches, const Corpus& corpus) {
   std::map<std::string, double> scores;
-  for (const Document* match : matches)
+  double highest = 0;
+  for (const Document* match : matches) {
     scores[match->key] = index.score * filter.score(*match, corpus);
+    highest = std::max(highest, scores[match->key]);
+  }
+  for (auto& [key, score] : scores) {
+    if (corpus.scorer() == "BM25STD.NORM" && highest > 0) score /= highest;
+    if (corpus.scorer() == "BM25STD.TANH") score = std::tanh(score / 4);
+    if (corpus.scorer() == "DOCSCORE") score = index.score;
+  }
   return scores;
+}
+
+// Returns an argument of SCORER, and adds it to the kinds of the question.
+std::string DrawScorer(Random& random, Question& question) {
+  return question.kinds.emplace_back(
+      OneOf(random, {"BM25STD", "BM25STD", "BM25", "BM25STD.NORM", "BM25STD.TANH", "TFIDF",
+                     "TFIDF.DOCNORM", "DISMAX", "DOCSCORE"}));
 }
 
 // Says how a search orders its documents. Without a field, the highest score comes first.
@@ -319,8 +334,6 @@ struct ScoredOrder {
 std::string JudgeRanking(const Index& index, const ScoredOrder& order, const Response& reply,
                          const Response& entered, Matches left,
                          const std::map<std::string, double>& scores) {
-  if (order.vector != nullptr)
-    std::erase_if(left, [&](auto* one) { return (*one)[order.vector->name].points.empty(); });
   std::string fault = JudgeSize(reply, left.size(), {}, 2);
   SortKey last_value;
   double last_tie = 0;
@@ -356,6 +369,8 @@ void AskForRanking(Random& random, const Index& index, ClauseGenerator& clauses,
                                 : NearestOf(question.filter, 1000, *order.vector,
                                             clauses.AddParameter(BlobOf(order.center)));
   Words search = Joined({{"FT.SEARCH", index.name, query, "NOCONTENT"}, clauses.Options()});
+  const std::string scorer = DrawScorer(random, question);
+  if (scorer != "BM25STD") Append(search, {"SCORER", scorer});
   if (order.sorted != nullptr)
     Append(search, {"SORTBY", order.sorted->name, order.descends ? "DESC" : "ASC"});
   question.commands = {Joined({search, {"WITHSCORES"}, Page().Options()}),
@@ -363,10 +378,12 @@ void AskForRanking(Random& random, const Index& index, ClauseGenerator& clauses,
                        Joined({search, page.Options()})};
   question.kinds.push_back(fmt::format("{}{}scores", order.sorted != nullptr ? "sorted_" : "",
                                        order.vector != nullptr ? "nearest_" : ""));
-  question.judge = [order, page, filter = question.filter, &index](
-                       Replies replies, const Matches& matches, const Facts& facts) {
+  question.judge = [order, page, scorer, filter = question.filter, &index](
+                       Replies replies, Matches matches, const Facts& facts) {
+    if (order.vector != nullptr)
+      std::erase_if(matches, [&](auto* one) { return (*one)[order.vector->name].points.empty(); });
     std::string fault = JudgeRanking(index, order, replies[0], replies[1], matches,
-                                     ScoresOf(index, filter, matches, facts.corpus));
+                                     ScoresOf(index, filter, matches, facts.corpus.With(scorer)));
     if (fault.empty()) fault = JudgeSize(replies[2], replies[0].items.size() / 2, page, 1);
     for (std::size_t i = 1; fault.empty() && i < replies[2].items.size(); ++i) {
       if (replies[2].items[i].bytes != replies[0].items[2 * (page.offset + i) - 1].bytes)
@@ -376,16 +393,18 @@ void AskForRanking(Random& random, const Index& index, ClauseGenerator& clauses,
   };
 }
 
-void AskForAddedScores(const Index& index, const ClauseGenerator& clauses, Question& question) {
+void AskForAddedScores(Random& random, const Index& index, const ClauseGenerator& clauses,
+                       Question& question) {
+  const std::string scorer = DrawScorer(random, question);
   question.commands = {Joined({{"FT.AGGREGATE", index.name, question.filter.text, "ADDSCORES"},
                                clauses.Options(),
-                               {"LOAD", "1", "@__key"}})};
+                               {"SCORER", scorer, "LOAD", "1", "@__key"}})};
   question.kinds.emplace_back("added_scores");
-  question.judge = [filter = question.filter, &index](Replies replies, const Matches& matches,
-                                                      const Facts& facts) {
+  question.judge = [scorer, filter = question.filter, &index](
+                       Replies replies, const Matches& matches, const Facts& facts) {
     std::map<std::string, Content> rows;
     for (const Response& row : replies[0].items) rows[ContentOf(row)["__key"]] = ContentOf(row);
-    for (const auto& [key, score] : ScoresOf(index, filter, matches, facts.corpus)) {
+    for (const auto& [key, score] : ScoresOf(index, filter, matches, facts.corpus.With(scorer))) {
       if (!HasNumber(rows[key], "__score", score))
         return fmt::format("{} must have the score {}", key, score);
     }
@@ -438,7 +457,7 @@ Question Question::ForScores(Random& random, const Index& index) {
   if (!aggregates) question.filter = clauses.MaybeAddFilters(question.filter);
   question.kinds = clauses.kinds();
   if (aggregates) {
-    AskForAddedScores(index, clauses, question);
+    AskForAddedScores(random, index, clauses, question);
     return question;
   }
   ScoredOrder order;

@@ -10,6 +10,12 @@ Corpus::Corpus(const Index& index, const std::vector<Document>& documents)
   for (const Document& document : documents_) total_length_ += LengthOf(document);
 }
 
+Corpus Corpus::With(const std::string& scorer) const {
+  Corpus corpus = *this;
+  corpus.scorer_ = scorer;
+  return corpus;
+}
+
 double Corpus::ScoreOf(const Document& document, const Frequency& frequency) const {
   constexpr double kK1 = 1.2, kB = 0.75;
   const auto all = static_cast<double>(documents_.size());
@@ -18,6 +24,9 @@ double Corpus::ScoreOf(const Document& document, const Frequency& frequency) con
   const double rarity = std::log(1 + (all - with_term + 0.5) / (with_term + 0.5));
   const double length = LengthOf(document) / (total_length_ / all);
   const double count = frequency(document);
+  if (scorer_ == "DISMAX") return count;
+  if (scorer_.starts_with("TFIDF"))
+    return count / LengthOf(document) * std::log2(1 + all / with_term);
   return rarity * count * (kK1 + 1) / (count + kK1 * (1 - kB + kB * length));
 }
 
@@ -38,6 +47,13 @@ Score SumOf(const std::vector<Score>& scores) {
     double sum = 0;
     for (const Score& score : scores) sum += score(document, corpus);
     return sum;
+  };
+}
+
+Score ScoreOfUnion(const Score& a, const Score& b) {
+  return [a, b](const Document& document, const Corpus& corpus) {
+    const double first = a(document, corpus), second = b(document, corpus);
+    return corpus.scorer() == "DISMAX" ? std::max(first, second) : first + second;
   };
 }
 

@@ -17,7 +17,11 @@ class Corpus {
 
   Corpus(const Index& index, const std::vector<Document>& documents);
 
-  // Returns the BM25 score of one term, which occurs with this frequency in each document.
+  // Returns the same documents for another argument of SCORER.
+  Corpus With(const std::string& scorer) const;
+  const std::string& scorer() const { return scorer_; }
+
+  // Returns the score of one term, which occurs with this frequency in each document.
   double ScoreOf(const Document& document, const Frequency& frequency) const;
 
  private:
@@ -26,6 +30,7 @@ class Corpus {
   const Index& index_;
   const std::vector<Document>& documents_;
   double total_length_ = 0;
+  std::string scorer_ = "BM25STD";
 };
 
 // A function that returns the score of a matching document.
@@ -35,6 +40,7 @@ enum class Stemming : std::uint8_t { kOff, kOn };
 
 inline double NoScore(const Document& /*document*/, const Corpus& /*corpus*/) { return 0; }
 Score SumOf(const std::vector<Score>& scores);
+Score ScoreOfUnion(const Score& a, const Score& b);
 Score ScoreOfTerm(const Corpus::Frequency& frequency);
 // Returns whether a word of a field matches the word of a query. Both are in folded case.
 bool IsFormOf(const Field& field, const std::string& stored, const std::string& word,

@@ -46,16 +46,17 @@ struct Demand {
   // If true, each target is a document of the index, because another clause has proposed it. The
   // matcher may then test rows instead of reading postings.
   bool is_narrowed = false;
+  Scorer scorer = Scorer::kBm25;
 };
 
 // Returns the matcher of a whole filter (plan.cc).
-Result<MatcherPtr> PlanFilter(QueryContext& context, const Clause& filter, double weight);
+Result<MatcherPtr> PlanFilter(QueryContext& context, const Clause& filter, Demand demand);
 
 // These functions return the matchers of the operators (operators.cc).
 // An intersection advances its children in their order. `placed` are those that `proximity` limits.
 MatcherPtr MatchAll(QueryContext& context, std::vector<MatcherPtr> children,
                     std::vector<Matcher*> placed, Proximity proximity);
-MatcherPtr MatchAny(QueryContext& context, std::vector<MatcherPtr> children);
+MatcherPtr MatchAny(QueryContext& context, std::vector<MatcherPtr> children, Scorer scorer);
 // The next two matchers require narrowed targets.
 MatcherPtr MatchNot(MatcherPtr child);
 MatcherPtr MatchOptionally(MatcherPtr child);

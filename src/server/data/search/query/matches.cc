@@ -1,6 +1,7 @@
 #include "search/query/matches.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "base/try.h"
@@ -28,8 +29,10 @@ Result<bool> Matches::Plan() {
   if (!has_state) return false;
   state_ = std::make_unique<State>();
   if (!query_.nearest || !std::holds_alternative<clause::Everything>(query_.filter.is)) {
-    const double weight = scores_ == Scores::kCompute ? context_.schema().default_score : 0;
-    ASSIGN_OR_RETURN(state_->filter, PlanFilter(context_, query_.filter, weight));
+    const bool scores_terms = scores_ == Scores::kCompute && query_.scorer != Scorer::kDocScore;
+    const Demand demand{.weight = scores_terms ? context_.schema().default_score : 0,
+                        .scorer = query_.scorer};
+    ASSIGN_OR_RETURN(state_->filter, PlanFilter(context_, query_.filter, demand));
   }
   if (query_.nearest) {
     const std::string_view method =
@@ -43,6 +46,34 @@ Result<bool> Matches::Plan() {
 }
 
 Result<Matches::Step> Matches::Next() {
+  if (query_.scorer == Scorer::kBm25Norm && scores_ == Scores::kCompute) {
+    ASSIGN_OR_RETURN(const bool has_highest, FindHighestScore());
+    if (!has_highest) return Step::kYield;
+  }
+  ASSIGN_OR_RETURN(const Step step, NextWithSum());
+  if (step != Step::kMatch) return step;
+  if (highest_score_ > 0) match_.score /= highest_score_;
+  if (query_.scorer == Scorer::kBm25Tanh)
+    match_.score = std::tanh(match_.score / query_.tanh_factor);
+  if (query_.scorer == Scorer::kDocScore) match_.score = context_.schema().default_score;
+  return step;
+}
+
+Result<bool> Matches::FindHighestScore() {
+  while (!has_highest_score_) {
+    ASSIGN_OR_RETURN(const Step step, NextWithSum());
+    if (step == Step::kYield) return false;
+    if (step == Step::kMatch) {
+      highest_score_ = std::max(highest_score_, match_.score);
+    } else {
+      has_highest_score_ = true;
+      state_.reset();  // The second pass plans the query again.
+    }
+  }
+  return true;
+}
+
+Result<Matches::Step> Matches::NextWithSum() {
   ASSIGN_OR_RETURN(const bool is_planned, Plan());
   if (!is_planned) return Step::kYield;
   if (state_->nearest) return NextNeighbour();

@@ -44,6 +44,10 @@ class Matches {
  private:
   struct State;
 
+  // Finds the highest score in a pass of its own, for BM25STD.NORM. It is resumable.
+  Result<bool> FindHighestScore();
+  // Works like Next, but leaves the score as the sum of the terms.
+  Result<Step> NextWithSum();
   Result<Step> NextOfFilter();
   Result<Step> NextNeighbour();
 
@@ -52,6 +56,8 @@ class Matches {
   const Scores scores_;
   std::unique_ptr<State> state_;
   Match match_;
+  double highest_score_ = 0;
+  bool has_highest_score_ = false;
 };
 
 }  // namespace beachdb::search

@@ -141,8 +141,8 @@ class AllMatcher final : public ParentMatcher {
 
 class AnyMatcher final : public ParentMatcher {
  public:
-  AnyMatcher(QueryContext& context, std::vector<MatcherPtr> any)
-      : ParentMatcher(context, std::move(any)) {
+  AnyMatcher(QueryContext& context, std::vector<MatcherPtr> any, Scorer scorer)
+      : ParentMatcher(context, std::move(any)), scorer_(scorer) {
     for (std::size_t i = 0; i < children().size(); ++i) waiting_.emplace(0, i);
   }
 
@@ -168,10 +168,17 @@ class AnyMatcher final : public ParentMatcher {
     }
     return first_bound();
   }
-  // The scores are added in a fixed order, so that equal documents get equal sums.
+  // The scores are added in a fixed order, so that equal documents get equal sums. DISMAX adds only
+  // the highest one.
   Status AddTo(Match& match) override {
     std::ranges::sort(matched_);
-    for (const std::size_t i : matched_) RETURN_IF_ERROR(children()[i]->AddTo(match));
+    const double before = match.score;
+    for (const std::size_t i : matched_) {
+      const double best = match.score;
+      if (scorer_ == Scorer::kDisMax) match.score = before;
+      RETURN_IF_ERROR(children()[i]->AddTo(match));
+      match.score = std::max(match.score, best);
+    }
     return OkStatus();
   }
   Status AppendPlaces(std::vector<Place>& out) override {
@@ -195,6 +202,7 @@ class AnyMatcher final : public ParentMatcher {
     return i;
   }
 
+  const Scorer scorer_;
   std::priority_queue<Bound, std::vector<Bound>, std::greater<>> waiting_;
   std::vector<std::size_t> matched_;
 };
@@ -235,8 +243,8 @@ MatcherPtr MatchAll(QueryContext& context, std::vector<MatcherPtr> children,
   return std::make_unique<AllMatcher>(context, std::move(children), std::move(placed), proximity);
 }
 
-MatcherPtr MatchAny(QueryContext& context, std::vector<MatcherPtr> children) {
-  return std::make_unique<AnyMatcher>(context, std::move(children));
+MatcherPtr MatchAny(QueryContext& context, std::vector<MatcherPtr> children, Scorer scorer) {
+  return std::make_unique<AnyMatcher>(context, std::move(children), scorer);
 }
 
 MatcherPtr MatchNot(MatcherPtr child) { return std::make_unique<NotMatcher>(std::move(child)); }

@@ -43,10 +43,22 @@ Status TakeQueryLanguage(Words& rest, QueryOptions& options) {
       fmt::format("LANGUAGE {} is not supported: it has no stemmer", EscapeBytes(name)));
 }
 
-Status TakeScorer(Words& rest) {
+Status TakeScorer(Words& rest, QueryOptions& options) {
+  using enum Scorer;
+  constexpr std::pair<std::string_view, Scorer> kScorers[] = {
+      {"bm25std", kBm25},          {"bm25", kBm25},        {"bm25std.norm", kBm25Norm},
+      {"bm25std.tanh", kBm25Tanh}, {"tfidf", kTfIdf},      {"tfidf.docnorm", kTfIdf},
+      {"dismax", kDisMax},         {"docscore", kDocScore}};
   ASSIGN_OR_RETURN(const std::string_view name, TakeValue(rest, "SCORER"));
-  if (protocol::Is(name, "bm25std")) return OkStatus();
-  return InvalidQuery(fmt::format("SCORER {} is not supported: use BM25STD", EscapeBytes(name)));
+  for (const auto& [known, scorer] : kScorers) {
+    if (!protocol::Is(name, known)) continue;
+    options.scorer = scorer;
+    return OkStatus();
+  }
+  return InvalidQuery(fmt::format(
+      "SCORER {} is not supported: use BM25STD, BM25STD.NORM, BM25STD.TANH, TFIDF, DISMAX or "
+      "DOCSCORE",
+      EscapeBytes(name)));
 }
 
 Status TakeSlop(Words& rest, QueryOptions& options) {
@@ -72,7 +84,10 @@ Result<bool> QueryOptions::Take(Words& rest) {
   } else if (TakeKeyword(rest, "language")) {
     RETURN_IF_ERROR(TakeQueryLanguage(rest, *this));
   } else if (TakeKeyword(rest, "scorer")) {
-    RETURN_IF_ERROR(TakeScorer(rest));
+    RETURN_IF_ERROR(TakeScorer(rest, *this));
+  } else if (TakeKeyword(rest, "bm25std_tanh_factor")) {
+    ASSIGN_OR_RETURN(tanh_factor, TakeCount(rest, "BM25STD_TANH_FACTOR"));
+    if (tanh_factor == 0) return InvalidQuery("BM25STD_TANH_FACTOR must be at least 1");
   } else if (TakeKeyword(rest, "slop")) {
     RETURN_IF_ERROR(TakeSlop(rest, *this));
   } else if (TakeKeyword(rest, "inorder")) {

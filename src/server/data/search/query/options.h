@@ -15,6 +15,9 @@ namespace beachdb::search {
 
 using Words = std::span<const std::string_view>;
 
+// docs/internals/search.md defines the scorers.
+enum class Scorer : std::uint8_t { kBm25, kBm25Norm, kBm25Tanh, kTfIdf, kDisMax, kDocScore };
+
 // Lifetime: the options point into the arguments of their command.
 struct QueryOptions {
   // If `rest` starts with one of these options, removes it with its values and returns true.
@@ -27,6 +30,8 @@ struct QueryOptions {
   bool is_verbatim = false;
   bool keeps_stop_words = false;
   std::optional<std::string> language;
+  Scorer scorer = Scorer::kBm25;
+  std::uint64_t tanh_factor = 4;
   std::optional<std::uint32_t> slop;
   bool is_in_order = false;
   Words in_fields;

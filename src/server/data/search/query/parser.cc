@@ -64,6 +64,8 @@ class QueryParser {
     if (text_.Take("=>")) RETURN_IF_ERROR(ParseNearest());
     if (text_.Peek() != '\0') return text_.SyntaxError("expected the end of the query");
     if (options_.in_keys) query_.Require({clause::Keys{*options_.in_keys}});
+    query_.scorer = options_.scorer;
+    query_.tanh_factor = static_cast<double>(options_.tanh_factor);
     return std::move(query_);
   }
 

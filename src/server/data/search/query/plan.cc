@@ -89,7 +89,7 @@ Result<MatcherPtr> PlanUnion(QueryContext& context, const clause::Or& any, Deman
   for (const Clause& child : any.children) {
     ASSIGN_OR_RETURN(children.emplace_back(), PlanClause(context, child, demand));
   }
-  return MatchAny(context, std::move(children));
+  return MatchAny(context, std::move(children), demand.scorer);
 }
 
 Result<MatcherPtr> PlanClause(QueryContext& context, const Clause& clause, Demand demand) {
@@ -118,11 +118,12 @@ Result<MatcherPtr> PlanClause(QueryContext& context, const Clause& clause, Deman
 
 }  // namespace
 
-Result<MatcherPtr> PlanFilter(QueryContext& context, const Clause& filter, double weight) {
-  if (ReachOf(filter) != Reach::kOnlyTests) return PlanClause(context, filter, {weight});
+Result<MatcherPtr> PlanFilter(QueryContext& context, const Clause& filter, Demand demand) {
+  if (ReachOf(filter) != Reach::kOnlyTests) return PlanClause(context, filter, demand);
   std::vector<MatcherPtr> both;
   both.push_back(MatchRows(context));
-  ASSIGN_OR_RETURN(both.emplace_back(), PlanClause(context, filter, {weight, false, true}));
+  demand.is_narrowed = true;
+  ASSIGN_OR_RETURN(both.emplace_back(), PlanClause(context, filter, demand));
   return MatchAll(context, std::move(both), {}, {});
 }
 

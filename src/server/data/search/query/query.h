@@ -146,7 +146,9 @@ struct Query {
   std::optional<Nearest> nearest;  // KNN, which chooses among the documents of the filter
   // The names under which the query yields distances, such as "__v_score".
   std::vector<std::string> distance_names;
-  bool has_text = false;  // If false, all scores are 0.
+  bool has_text = false;  // If false, all scores are equal.
+  Scorer scorer = Scorer::kBm25;
+  double tanh_factor = 1;
 };
 
 }  // namespace beachdb::search
