@@ -133,9 +133,12 @@ Clause ClauseGenerator::DrawUnweightedTree(int depth) {
   if (depth == 0 || random_.OneIn(5)) return DrawLeaf();
   const std::string kind = OneOf(random_, {"and", "and", "or", "or", "not", "optional"});
   kinds_.push_back(kind);
+  const std::size_t marks_before = marks_.size();
   const Clause a = DrawTree(depth - 1);
-  if (kind == "not")
+  if (kind == "not") {
+    marks_.resize(marks_before);
     return {"-(" + a.text + ")", [a](const Document& one) { return !a.matches(one); }};
+  }
   const Clause b = DrawTree(depth - 1);
   const Score sum = SumOf({ScoreIfItMatches(a), ScoreIfItMatches(b)});
   if (kind == "optional") return {fmt::format("({}) (~({}))", a.text, b.text), a.matches, sum};

@@ -21,6 +21,8 @@ struct Clause {
 // Returns the distance of a vector field's metric, as Redis defines it.
 double DistanceOf(const Field& field, const Numbers& a, const Numbers& b);
 
+using MarkTest = std::function<bool(const Field&, const std::string&)>;
+
 // Draws the clauses of one query. Lifetime: the index must outlive the clauses.
 class ClauseGenerator {
  public:
@@ -36,6 +38,8 @@ class ClauseGenerator {
   std::string AddParameter(const std::string& value);
   // Returns the options of the command that the clauses need.
   Words Options() const;
+  // Returns a test of whether HIGHLIGHT marks a word, in folded case, for the clauses so far.
+  MarkTest Marks() const;
   // Returns the kinds of the clauses so far, such as "phrase".
   const Words& kinds() const { return kinds_; }
 
@@ -73,6 +77,8 @@ class ClauseGenerator {
   Clause DrawTags(const Field& field);
   Clause DrawTerm(const Field& field);
   Scope DrawScope(const Field& field);
+  void Mark(const Scope& scope, const MarkTest& test);
+  void MarkWord(const Scope& scope, const std::string& word, Stemming stemming);
   Clause DrawPhrase(const Scope& scope);
   Clause DrawNearWords(const Scope& scope, Spelling spelling);
   Pattern DrawPattern(const std::string& word, Case letter_case);
@@ -88,6 +94,7 @@ class ClauseGenerator {
   Words options_;
   Words parameters_;  // names and values in turn
   Words kinds_;
+  std::vector<MarkTest> marks_;
 };
 
 }  // namespace beachdb::search_model

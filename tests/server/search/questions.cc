@@ -125,6 +125,42 @@ void AskForContents(Random& random, const Index& index, const Words& search, Que
   };
 }
 
+// Returns whether `shown` is the text with '^' around exactly the words that must be marked.
+bool IsMarkedUp(const std::string& shown, const std::string& text, const Field& field,
+                const MarkTest& marks) {
+  std::string plain;
+  bool is_marked = false;
+  for (const std::string& part : PartsOf(shown, '^')) {
+    const Words words = WordsOf(part);
+    if (is_marked && (words.size() != 1 || Folded(part) != Escaped(words[0]))) return false;
+    for (const std::string& word : words) {
+      if (marks(field, word) != is_marked) return false;
+    }
+    plain += part;
+    is_marked = !is_marked;
+  }
+  return plain == text;
+}
+
+// REQUIRES: the index is on hashes, and the field is a TEXT.
+void AskForMarks(const Field& field, const Words& search, const MarkTest& marks,
+                 Question& question) {
+  question.commands = {Joined(
+      {search, {"HIGHLIGHT", "TAGS", "^", "^", "RETURN", "1", field.name}, Page().Options()})};
+  question.kinds.emplace_back("marks");
+  question.judge = [marks, &field](Replies replies, const Matches& matches, const Facts& facts) {
+    std::string fault = JudgeSize(replies[0], matches.size(), {}, 2);
+    for (std::size_t i = 1; fault.empty() && i < replies[0].items.size(); i += 2) {
+      const std::string& key = replies[0].items[i].bytes;
+      Content stored = facts.keys.hashes.at(key);
+      if (!IsMarkedUp(ContentOf(replies[0].items[i + 1])[field.name], stored[field.identifier],
+                      field, marks))
+        return key + " has wrong marks";
+    }
+    return fault;
+  };
+}
+
 SortKey SortKeyOf(const Index& index, const Field& field, const Document& document) {
   const Value& value = document[field.name];
   if (!value.points.empty()) return std::pair(value.points[0][0], std::string());
@@ -435,6 +471,8 @@ Question Question::Draw(Random& random, const Index& index) {
   const Field* const single_number = DrawFieldIf(random, index, [&index](const Field& one) {
     return one.is_indexed && (one.name == "m" || (one.name == "n" && !index.is_on_json));
   });
+  const Field* const text =
+      DrawFieldIf(random, index, [](const Field& one) { return one.type == Type::kText; });
   if (choice == 0) {
     AskForContents(random, index, search, question);
   } else if (choice == 1 && sorted != nullptr) {
@@ -443,6 +481,8 @@ Question Question::Draw(Random& random, const Index& index) {
     AskForNeighbours(random, index, *vector, clauses, question);
   } else if (choice == 3 && single_number != nullptr) {
     AskForAggregation(random, index, *single_number, clauses, question);
+  } else if (choice == 4 && text != nullptr && !index.is_on_json) {
+    AskForMarks(*text, search, clauses.Marks(), question);
   } else {
     AskForKeys(search, random.Uniform(6), question);
   }

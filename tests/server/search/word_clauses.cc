@@ -184,6 +184,24 @@ ClauseGenerator::Scope ClauseGenerator::DrawScope(const Field& field) {
   return scope;
 }
 
+void ClauseGenerator::Mark(const Scope& scope, const MarkTest& test) {
+  marks_.emplace_back([fields = scope.fields, test](const Field& field, const std::string& word) {
+    return std::ranges::count(fields, &field) > 0 && test(field, word);
+  });
+}
+
+void ClauseGenerator::MarkWord(const Scope& scope, const std::string& word, Stemming stemming) {
+  Mark(scope, [=](const Field& field, const std::string& one) {
+    return IsFormOf(field, one, word, stemming);
+  });
+}
+
+MarkTest ClauseGenerator::Marks() const {
+  return [marks = marks_](const Field& field, const std::string& word) {
+    return std::ranges::any_of(marks, [&](const MarkTest& test) { return test(field, word); });
+  };
+}
+
 Clause ClauseGenerator::DrawTerm(const Field& field) {
   const Scope scope = DrawScope(field);
   if (scope.fields == std::vector{&field} && field.indexes_empty && dialect_ == 2 &&
@@ -207,12 +225,16 @@ Clause ClauseGenerator::DrawTerm(const Field& field) {
                                    [pattern](const Field& /*field*/, const Words& sentence) {
                                      return std::ranges::any_of(sentence, pattern.matches);
                                    });
+    Mark(scope, [pattern](const Field& /*field*/, const std::string& one) {
+      return pattern.matches(one);
+    });
     // A pattern is one term that occurs once.
     clause.score = ScoreOfTerm(
         [matches = clause.matches](const Document& one) { return matches(one) ? 1.0 : 0.0; });
     return clause;
   }
   kinds_.emplace_back("word");
+  MarkWord(scope, folded, stemming_);
   Clause clause = ForAnySentence(
       scope.text + DrawLiteral(word, Case::kIsIgnored), scope.fields,
       [folded, stemming = stemming_](const Field& in, const Words& words) {
@@ -229,6 +251,7 @@ Clause ClauseGenerator::DrawPhrase(const Scope& scope) {
   text += OneOf(random_, {" ", " ", " the ", ", "});
   text += Escaped(DrawWord(random_));
   const Words phrase = WordsOf(text);
+  for (const std::string& word : phrase) MarkWord(scope, word, Stemming::kOff);
   Clause clause = ForAnySentence(fmt::format(R"({}"{}")", scope.text, text), scope.fields,
                                  [phrase](const Field& /*field*/, const Words& sentence) {
                                    return !std::ranges::search(sentence, phrase).empty();
@@ -247,6 +270,7 @@ Clause ClauseGenerator::DrawNearWords(const Scope& scope, Spelling spelling) {
     const std::string word = Folded(DrawWord(random_));
     if (!near.is_in_order && std::ranges::count(stems, StemOf(word)) > 0) continue;
     near.words.push_back(word);
+    MarkWord(scope, word, stemming_);
     stems.push_back(StemOf(word));
     texts.push_back(DrawLiteral(word, Case::kIsIgnored));
     scores.push_back(ScoreOfWord(scope.fields, word, stemming_));

@@ -150,6 +150,7 @@ Result<std::optional<Loaded>> Document::LoadFromJson(Source& source, const json:
       break;
     case json::Kind::kArray:
     case json::Kind::kObject:
+      loaded.is_json = true;
       break;
   }
   return std::optional(loaded);

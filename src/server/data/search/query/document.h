@@ -42,6 +42,7 @@ struct Loaded {
 
   Kind kind = Kind::kText;
   std::string_view text;  // It is valid until the next call of the Document.
+  bool is_json = false;   // It is true for an array or an object.
 };
 
 // Get one from QueryContext::Read. A function that needs the document returns TRYAGAIN if that has

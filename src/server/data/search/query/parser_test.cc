@@ -58,7 +58,7 @@ TEST(QueryParserTest, EscapesQuotesAndParametersGiveLiteralValues) {
       {R"(@t:{ New York | a\-b\} })", "UNION { TAG:@t {new york} TAG:@t {a-b}} }"},
       {R"(@t:{"x|y*"})", "TAG:@t {x|y*}"},
       {"@t:{$p}", "TAG:@t {a|b*}"},
-      {"@t:{$e} @f:$e", R"(INTERSECT { TAG:@t {a.b\\c} @f:a.b\\c })"},
+      {"@t:{$e} @f:$e", R"(INTERSECT { TAG:@t {a.b\c} @f:a.b\c })"},
       {"@f:%%The%% %$p%", "INTERSECT { @f:FUZZY{the} FUZZY{a|b*} }"},
       {"@t:{*x*}", "@t:PATTERN{*x*}"},
       {R"(@f:users\.42)", "@f:users.42"},

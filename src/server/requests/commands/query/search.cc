@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "search/query/document.h"
 #include "search/query/field_clauses.h"
+#include "search/query/highlighter.h"
 #include "search/query/ranking.h"
 #include "service/errors.h"
 
@@ -40,6 +41,7 @@ struct SearchOutput {
   bool shows_content = true;
   std::vector<ReturnedValue> values;
   bool shows_whole_document = true;  // after the values
+  search::MarkupOptions markup;
 };
 
 struct OpenedSearch {
@@ -60,8 +62,8 @@ struct SearchArguments {
 };
 
 Error UnknownSearchOption(std::string_view word) {
-  for (const std::string_view name : {"HIGHLIGHT", "SUMMARIZE", "EXPLAINSCORE", "EXPANDER",
-                                      "PAYLOAD", "WITHPAYLOADS", "FORMAT"}) {
+  for (const std::string_view name :
+       {"EXPLAINSCORE", "EXPANDER", "PAYLOAD", "WITHPAYLOADS", "FORMAT"}) {
     if (protocol::Is(word, protocol::Lower(name)))
       return InvalidArgument(fmt::format("{} is not supported: omit this option", name));
   }
@@ -80,6 +82,8 @@ Status TakeSearchFilter(search::Words& rest, SearchArguments& arguments) {
 Status TakeSearchOption(search::Words& rest, SearchArguments& arguments) {
   using search::TakeKeyword;
   SearchOutput& output = arguments.output;
+  ASSIGN_OR_RETURN(const bool is_markup, output.markup.Take(rest));
+  if (is_markup) return OkStatus();
   if (TakeKeyword(rest, "limit")) {
     ASSIGN_OR_RETURN(output.offset, search::TakeCount(rest, "LIMIT"));
     ASSIGN_OR_RETURN(arguments.count, search::TakeCount(rest, "LIMIT"));
@@ -163,6 +167,10 @@ Status ResolveSearch(SearchArguments& arguments, OpenedQuery& opened) {
     ASSIGN_OR_RETURN(output.order.key, search::SortKey::Of(schema, opened.query, *arguments.sort_by,
                                                            arguments.is_descending));
   }
+  RETURN_IF_ERROR(output.markup.Check(schema));
+  if (schema.is_on_json && !output.markup.empty() && output.shows_content && !arguments.returned)
+    return InvalidArgument(
+        "HIGHLIGHT and SUMMARIZE need RETURN with the fields of a JSON document");
   return arguments.returned ? ResolveReturn(opened, *arguments.returned, output)
                             : ResolveDefaultReturn(opened, arguments.sort_by, output);
 }
@@ -195,6 +203,7 @@ class SearchTask final : public QueryTask {
         output_(std::move(opened.output)),
         has_maps_(call.reply.dialect() != protocol::Dialect::kResp2),
         ranking_(context(), query(), output_.order),
+        highlighter_(context(), query(), output_.markup),
         loading_(context().AddPhase("Loader")),
         next_hit_(output_.offset) {}
 
@@ -289,15 +298,38 @@ class SearchTask final : public QueryTask {
       ASSIGN_OR_RETURN(const std::optional<search::Loaded> loaded, document.Load(value.selector));
       if (!loaded) return OkStatus();
       reply.Bytes(value.name);
-      loaded->kind == search::Loaded::Kind::kNull ? reply.Null() : reply.Bytes(loaded->text);
+      RETURN_IF_ERROR(ReplyLoaded(reply, value.selector, *loaded));
     }
     ++content_count_;
     return OkStatus();
   }
 
+  Status ReplyLoaded(protocol::Reply& reply, const search::Selector& selector,
+                     const search::Loaded& loaded) {
+    if (loaded.kind == search::Loaded::Kind::kNull) {
+      reply.Null();
+      return OkStatus();
+    }
+    if (loaded.is_json) return ReplyText(reply, std::nullopt, loaded.text);
+    return ReplyText(reply,
+                     selector.field ? selector.field : highlighter_.FieldOf(selector.identifier),
+                     loaded.text);
+  }
+
+  // Writes a text with the markup of its field, if it has one.
+  Status ReplyText(protocol::Reply& reply, std::optional<search::FieldNumber> field,
+                   std::string_view text) {
+    std::optional<std::string> marked;
+    if (field) {
+      ASSIGN_OR_RETURN(marked, highlighter_.Apply(*field, text));
+    }
+    reply.Bytes(marked ? *marked : text);
+    return OkStatus();
+  }
+
   Status ReplyDocument(protocol::Reply& reply, search::Document& document) {
     return document.LoadAll([&](std::string_view name, std::string_view value) -> Status {
-      reply.Bytes(name).Bytes(value);
+      RETURN_IF_ERROR(ReplyText(reply.Bytes(name), highlighter_.FieldOf(name), value));
       ++content_count_;
       // The evaluator replaces this error with one that names the limit.
       return reply.overflowed() ? InvalidArgument("the reply is too large") : OkStatus();
@@ -307,6 +339,7 @@ class SearchTask final : public QueryTask {
   const SearchOutput output_;
   const bool has_maps_;
   search::Ranking ranking_;
+  search::Highlighter highlighter_;
   search::Account& loading_;
   bool is_ranked_ = false;
   std::size_t next_hit_;

@@ -38,7 +38,9 @@ std::span<const CommandRow> QueryCommands() {
        {.syntax =
             "index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHSORTKEYS] [FILTER "
             "field min max] [GEOFILTER field longitude latitude radius unit] [INKEYS count key "
-            "...] [INFIELDS count field ...] [RETURN count name ...] [SLOP slop] [INORDER] "
+            "...] [INFIELDS count field ...] [RETURN count name ...] "
+            "[SUMMARIZE [FIELDS count field ...] [FRAGS count] [LEN words] [SEPARATOR text]] "
+            "[HIGHLIGHT [FIELDS count field ...] [TAGS open close]] [SLOP slop] [INORDER] "
             "[LANGUAGE language] [SCORER scorer] [SORTBY name [ASC|DESC]] [LIMIT offset count] "
             "[TIMEOUT milliseconds] [PARAMS count name value ...] [DIALECT dialect]",
         .summary = "Finds the documents of a search index that match a query.",
