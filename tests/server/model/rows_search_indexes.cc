@@ -11,7 +11,7 @@ Family SearchIndexFamily() {
   for (const char* name :
        {"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.INFO", "FT._LIST", "FT.ALIASADD",
         "FT.ALIASUPDATE", "FT.ALIASDEL", "FT.ALIASLIST", "FT.SEARCH", "FT.EXPLAIN", "FT.EXPLAINCLI",
-        "FT.PROFILE", "FT.AGGREGATE"})
+        "FT.PROFILE", "FT.TAGVALS", "FT.AGGREGATE"})
     family.rows.push_back(Since(std::numeric_limits<int>::max(), {name}));
   // search_indexes_test.cc tests the rights for an index that exists.
   family.rights = {
@@ -25,6 +25,7 @@ Family SearchIndexFamily() {
       {"FT.ALIASDEL alias"},
       {"FT.ALIASLIST none"},
       {"FT.SEARCH none *"},
+      {"FT.TAGVALS none f"},
       {"FT.EXPLAIN none *"},
       {"FT.EXPLAINCLI none *"},
       {"FT.PROFILE none SEARCH QUERY *"},

@@ -51,7 +51,7 @@ TEST(SearchModelTest, AServerAgreesWithBruteForce) {
       "evictions alterations drops dropped_documents flushes removals_on_full_disks "
       "drops_on_full_disks queries_in_scripts wildcard quoted_tag upper_case literal_parameter "
       "one_number comparison weight several_fields infields inkeys filter geofilter "
-      "slop_attributes slop_options many_tags fuzzy marks");
+      "slop_attributes slop_options many_tags fuzzy marks tag_values");
   for (const std::string& form : WriteForms()) situations.push_back("form " + form);
   RunHistories(Topology::kServer, SampleSize(24, 8), situations);
 }
@@ -59,7 +59,7 @@ TEST(SearchModelTest, AServerAgreesWithBruteForce) {
 TEST(SearchModelTest, NoQuerySeesAnExpiredFieldBeforeItsCleanup) {
   RunHistories(Topology::kServer, 6,
                PartsOf("masked_expiries not tag prefix range radius word ismissing vector_range "
-                       "contents order neighbours groups rows"),
+                       "contents order neighbours groups rows tag_values"),
                &History::PlayExpiries);
 }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -452,9 +453,29 @@ Clause AllDocuments() {
   return {"*", [](const Document& /*document*/) { return true; }};
 }
 
+// Asks for the tags of all documents. Its filter only makes the question count if some lack a tag.
+Question AskForTags(const Index& index, const Field& field) {
+  return {.commands = {{"FT.TAGVALS", index.name, field.name}},
+          .filter = {"", [&field](const Document& one) { return !one[field.name].tags.empty(); }},
+          .kinds = {"tag_values"},
+          .judge = [&field](Replies replies, const Matches& matches, const Facts& /*facts*/) {
+            std::set<std::string> tags;
+            for (const Document* match : matches)
+              tags.insert((*match)[field.name].tags.begin(), (*match)[field.name].tags.end());
+            if (!field.indexes_empty) tags.erase("");
+            Words shown;
+            for (const Response& tag : replies[0].items) shown.push_back(tag.bytes);
+            std::ranges::sort(shown);
+            const bool is_right = !replies[0].failed() && std::ranges::equal(shown, tags);
+            return is_right ? std::string() : fmt::format("the tags must be {}", tags);
+          }};
+}
+
 }  // namespace
 
 Question Question::Draw(Random& random, const Index& index) {
+  if (const Field& field = OneOf(random, index.fields); field.type == Type::kTag && random.OneIn(8))
+    return AskForTags(index, field);
   const int dialect = random.OneIn(4) ? 1 : 2;
   ClauseGenerator clauses(random, index, dialect);
   const std::uint64_t choice = random.Uniform(7);
@@ -526,6 +547,7 @@ std::vector<Question> Question::WithoutFilter(Random& random, const Index& index
   std::vector<Question> questions;
   for (const Field& field : index.fields) {
     if (field.type == Type::kGeo) continue;
+    if (field.type == Type::kTag) questions.push_back(AskForTags(index, field));
     Question& question = questions.emplace_back(Question{.filter = AllDocuments()});
     if (field.type == Type::kVector) {
       ClauseGenerator clauses(random, index, /*dialect=*/2);

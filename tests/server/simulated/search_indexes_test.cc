@@ -204,10 +204,11 @@ SIM_TEST(SearchIndexesTest, AUserNeedsTheRightForAllPrefixes) {
             R"(OK, ["own" "read"], [0], OK)");
   shop.Ask("FT.CREATE own PREFIX 1 a: SCHEMA t TAG");
   for (const char* line :
-       {"FT.SEARCH both *", "FT.SEARCH secret *", "FT.AGGREGATE all *", "FT.EXPLAIN all *",
-        "FT.PROFILE all SEARCH QUERY *", "FT.INFO both", "FT.ALIASLIST both", "FT.DROPINDEX read",
-        "FT.ALTER read SCHEMA ADD n NUMERIC", "FT.ALIASADD mine read", "FT.ALIASDEL secret",
-        "FT.ALIASUPDATE secret own", "FT.CREATE new PREFIX 1 r: SCHEMA t TAG"})
+       {"FT.SEARCH both *", "FT.TAGVALS both t", "FT.SEARCH secret *", "FT.AGGREGATE all *",
+        "FT.EXPLAIN all *", "FT.PROFILE all SEARCH QUERY *", "FT.INFO both", "FT.ALIASLIST both",
+        "FT.DROPINDEX read", "FT.ALTER read SCHEMA ADD n NUMERIC", "FT.ALIASADD mine read",
+        "FT.ALIASDEL secret", "FT.ALIASUPDATE secret own",
+        "FT.CREATE new PREFIX 1 r: SCHEMA t TAG"})
     EXPECT_THAT(shop.Ask(line), StartsWith("-NOPERM")) << line;
 }
 

@@ -58,6 +58,7 @@ const std::map<Cost, std::string> kRows = {
      "FT.CREATE i PREFIX 1 none SCHEMA f TAG|FT.ALTER i SCHEMA ADD g TAG|FT.DROPINDEX i|FT.INFO i|"
      "FT._LIST|FT.ALIASADD a i|FT.ALIASUPDATE a i|FT.ALIASDEL a|FT.ALIASLIST i|"
      // search_queries_test.cc tests the slices of a query.
+     "FT.TAGVALS i f|"
      "FT.SEARCH i *|FT.EXPLAIN i *|FT.EXPLAINCLI i *|FT.PROFILE i SEARCH QUERY *|FT.AGGREGATE i *|"
      // SYNC reads its snapshot on a thread of its own.
      "REPLCONF capa eof rdb-only 1;SYNC|REPLCONF capa eof|PSYNC ? -1|"

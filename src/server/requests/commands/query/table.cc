@@ -3,6 +3,7 @@
 
 #include "commands/query/aggregate.h"
 #include "commands/query/search.h"
+#include "commands/query/tag_values.h"
 #include "service/call.h"
 #include "service/errors.h"
 
@@ -54,6 +55,11 @@ std::span<const CommandRow> QueryCommands() {
                   "name value ...] [DIALECT dialect]",
         .summary = "Groups, transforms and sorts the documents that match a query.",
         .cost = "O(p + b + m log m) for p postings read, b bytes of loaded documents and m matches",
+        .flags = kDocReads}},
+      {{.name = "ft.tagvals", .arity = 3, .route = kScan, .run = FtTagVals, .flags = kFlags},
+       {.syntax = "index field",
+        .summary = "Lists the distinct tags of a field of a search index.",
+        .cost = "O(t) for t distinct tags",
         .flags = kDocReads}},
       {{.name = "ft.explain", .arity = -3, .route = kScan, .run = FtExplain, .flags = kFlags},
        {.syntax = "index query [option ...]",
