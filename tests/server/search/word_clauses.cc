@@ -225,6 +225,14 @@ Clause ClauseGenerator::DrawTerm(const Field& field) {
                                    [pattern](const Field& /*field*/, const Words& sentence) {
                                      return std::ranges::any_of(sentence, pattern.matches);
                                    });
+    // With INDEXEMPTY, an empty text is the empty word, which a short fuzzy term matches.
+    clause.matches = [has_word = clause.matches, fields = scope.fields,
+                      fits_empty = pattern.matches("")](const Document& one) {
+      const auto is_empty = [&](const Field* in) {
+        return in->indexes_empty && std::ranges::count(one[in->name].strings, "") > 0;
+      };
+      return has_word(one) || (fits_empty && std::ranges::any_of(fields, is_empty));
+    };
     Mark(scope, [pattern](const Field& /*field*/, const std::string& one) {
       return pattern.matches(one);
     });

@@ -52,7 +52,7 @@ WordVerdict JudgeFuzzily(const clause::Fuzzy& fuzzy, std::string_view word, std:
     if (!IsUtf8(fuzzy.word) || !IsUtf8(start) || !IsUtf8(character)) return {};
     return {false, NextHopefulWord(start, character, wanted)};
   }
-  return {!word.empty() && distances.back() <= fuzzy.edits};
+  return {distances.back() <= fuzzy.edits};
 }
 
 }  // namespace beachdb::search

@@ -13,7 +13,7 @@
 
 namespace beachdb::search {
 
-// Adds the number of its comparisons to `steps`. The empty word never fits.
+// Adds the number of its comparisons to `steps`.
 WordVerdict JudgeFuzzily(const clause::Fuzzy& fuzzy, std::string_view word, std::uint64_t& steps);
 
 }  // namespace beachdb::search
