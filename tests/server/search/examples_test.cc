@@ -95,6 +95,23 @@ CLUSTER_TEST(SearchExamplesTest, SpecialBytesOfAPatternAreLiteralUnlessItIsAWild
       });
 }
 
+CLUSTER_TEST(SearchExamplesTest, OnlyAnEmptyValueThatNamesAFieldNeedsIndexEmpty) {
+  const std::string options = " NOCONTENT PARAMS 2 p '' DIALECT 2";
+  ExpectReplies(*this,
+                {
+                    {"FT.CREATE i SCHEMA t TAG INDEXEMPTY u TAG x TEXT INDEXEMPTY y TEXT", "OK"},
+                    {"FT.CREATE plain SCHEMA x TEXT", "OK"},
+                    {"HSET a t '' x ''\nHSET b u '' y ''", "2, 2"},
+                    {"FT.SEARCH i '@t:{$p} | @u:{ $p }'" + options, R"([1 "a"])"},
+                    {"FT.SEARCH i @x|y:$p" + options, R"([1 "a"])"},
+                    {R"(FT.SEARCH i "@x:''")" + options, R"([1 "a"])"},
+                    {"FT.SEARCH i %s%" + options, R"([1 "a"])"},
+                    {R"(FT.SEARCH plain '""')" + options, "[0]"},
+                    {"FT.SEARCH plain $p" + options, "[0]"},
+                    {"FT.SEARCH i @y:$p" + options, "-INDEXEMPTY"},
+                });
+}
+
 CLUSTER_TEST(SearchExamplesTest, AChangedDocumentKeepsItsPlaceAndARecreatedOneDoesNot) {
   ExpectReplies(
       *this,

@@ -128,6 +128,7 @@ Result<Clause> ParseOneTag(QueryText& text, FieldNumber number) {
     ASSIGN_OR_RETURN(const std::string glob, TakeWildcard(text));
     return Clause{clause::Pattern{{number}, clause::Glob{fold(glob)}}};
   }
+  const bool is_parameter = text.rest().starts_with('$');
   ASSIGN_OR_RETURN(const std::string tag, TakeTagValue(text));
   const bool has_any_end = text.Take("*");
   if (has_any_start || has_any_end) {
@@ -135,7 +136,8 @@ Result<Clause> ParseOneTag(QueryText& text, FieldNumber number) {
                       (has_any_end ? "*" : "")};
     return Clause{clause::Pattern{{number}, std::move(glob)}};
   }
-  if (tag.empty() && !field.indexes_empty) return EmptyIsNotIndexed();
+  // A parameter may hold a user's input, so an empty one only matches nothing.
+  if (tag.empty() && !is_parameter && !field.indexes_empty) return EmptyIsNotIndexed();
   return Clause{clause::Tag{number, fold(tag)}};
 }
 

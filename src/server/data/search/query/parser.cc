@@ -278,7 +278,8 @@ class QueryParser {
   Result<Clause> WordOf(std::string word, std::optional<std::string> stem) {
     RETURN_IF_ERROR(text_.CountClause(fields_.size() * (stem ? 3 : 1)));
     const auto indexes_empty = [this](FieldNumber i) { return schema_.fields[i].indexes_empty; };
-    if (word.empty() && std::ranges::none_of(fields_, indexes_empty)) return EmptyIsNotIndexed();
+    if (word.empty() && is_in_field_ && std::ranges::none_of(fields_, indexes_empty))
+      return EmptyIsNotIndexed();
     query_.has_text = true;
     return Clause{clause::Word{fields_, std::move(word), std::move(stem)}};
   }
