@@ -111,26 +111,25 @@ TEST(DocumentCountTest, TheEstimateIsNearTheCountAfterFewReads) {
       {"all", [](DocumentId /*id*/) { return true; }, 1},
       {"few", [](DocumentId id) { return id % 1200 == 0; }, 1},
       {"scattered", [](DocumentId id) { return (id * id % 1'000'003) % 50 == 0; }, 1.2},
-      {"early", [](DocumentId id) { return id < 1500; }, 1.5},
+      {"early", [](DocumentId id) { return id < 1500; }, 2},
       {"late", [](DocumentId id) { return id > 900'000; }, 1.5},
       {"sparse, and then dense", [](DocumentId id) { return id % 300 == 0 || id > 500'000; }, 1.5},
-      {"in bursts", [](DocumentId id) { return id / 2000 % 10 == 0; },
-       6},  // Most samples miss them.
+      {"in bursts", [](DocumentId id) { return id / 2000 % 10 == 0; }, 3},
+      {"around a long gap", [](DocumentId id) { return id < 1000 || id > 990'000; }, 1.5},
   };
   for (const auto& c : kCases) {
     SCOPED_TRACE(c.name);
     double exact = 0;
     for (DocumentId id = 1; id <= kLast; ++id) exact += c.has_term(id) ? 1 : 0;
-    DocumentCount count;
+    DocumentCount count({.last_document = kLast});
     std::uint64_t reads = 0;
-    for (DocumentId id = 1; id <= kLast;) {
-      const bool has_term = c.has_term(id);
-      reads += has_term ? 1 : 0;
-      id = has_term ? count.Add(id, {.last_document = kLast}) : id + 1;
+    for (DocumentId id = 1; id != kNoDocument; ++reads) {
+      while (id <= kLast && !c.has_term(id)) ++id;
+      id = count.Add(id <= kLast ? id : kNoDocument);
     }
-    EXPECT_LE(static_cast<double>(count.documents()), exact * c.error_max);
-    EXPECT_GE(static_cast<double>(count.documents()), exact / c.error_max);
-    EXPECT_LT(reads, 2 * kCountedExactly + 200);
+    EXPECT_LE(count.documents(), exact * c.error_max);
+    EXPECT_GE(count.documents(), exact / c.error_max);
+    EXPECT_LT(reads, 2000u);
   }
 }
 

@@ -39,14 +39,13 @@ class WordMatcher final : public Matcher {
   // Counts the documents that have the term.
   Result<bool> Prepare() override {
     if (demand_.weight == 0) return true;
-    while (counted_until_ != kNoDocument) {
+    while (count_from_ != kNoDocument) {
       if (context_.ShouldYield()) return false;
-      const DocumentId id = counted_until_;
-      ASSIGN_OR_RETURN(counted_until_, Advance(id));
-      if (counted_until_ != id) continue;
-      counted_until_ = count_.Add(id, context_.counters());
-      // After a rewind, one seek reads enough postings for the next measurement.
-      if (counted_until_ != id + 1) Rewind();
+      ASSIGN_OR_RETURN(const DocumentId next, Advance(count_from_));
+      const bool is_answer = next == count_from_ || next == kNoDocument;
+      count_from_ = is_answer ? count_.Add(next) : next;
+      // After a rewind, one seek reads enough postings to measure a density.
+      if (is_answer && count_from_ != next + 1) Rewind();
     }
     Rewind();
     return true;
@@ -104,8 +103,8 @@ class WordMatcher final : public Matcher {
   Account& account_;
   std::vector<ListCursor> cursors_;
   const Demand demand_;
-  DocumentId counted_until_ = 1;
-  DocumentCount count_;
+  DocumentId count_from_ = 1;
+  DocumentCount count_{context_.counters()};
   DocumentId target_ = 0;
 };
 

@@ -81,7 +81,8 @@ class PatternMatcher final : public CollectingMatcher, private WordScan::Reader 
   }
 
   Status AddTo(Match& match) override {
-    return AddScoreOfTerm(context(), account(), demand_, {1, documents_}, match);
+    return AddScoreOfTerm(context(), account(), demand_, {1, static_cast<double>(documents_)},
+                          match);
   }
 
  private:

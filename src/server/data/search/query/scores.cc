@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numbers>
 
 #include "base/try.h"
 
@@ -13,7 +14,7 @@ double WeighTerm(Scorer scorer, const Counters& counters, TermStatistics term,
                  std::uint64_t words) {
   constexpr double kSaturation = 1.2, kLengthEffect = 0.75;  // k1 and b of BM25
   const auto all = static_cast<double>(std::max<std::uint64_t>(counters.documents, 1));
-  const double with_term = std::clamp(static_cast<double>(term.documents), 1.0, all);
+  const double with_term = std::clamp(term.documents, 1.0, all);
   const auto own = static_cast<double>(std::max<std::uint64_t>(words, 1));
   if (scorer == Scorer::kTfIdf) return term.frequency / own * std::log2(1 + all / with_term);
   const double rarity = std::log(1 + (all - with_term + 0.5) / (with_term + 0.5));
@@ -24,18 +25,31 @@ double WeighTerm(Scorer scorer, const Counters& counters, TermStatistics term,
 
 }  // namespace
 
-// A skip adds at most half of the count so far, so a dense cluster cannot inflate it by much. It
-// also covers at most one part of all IDs, so that it cannot hide a large cluster.
-DocumentId DocumentCount::Add(DocumentId id, const Counters& counters) {
-  constexpr std::uint64_t kRun = 32, kParts = 16;
-  if (++documents_ <= kCountedExactly) return run_from_ = id + 1;
-  if (++run_ < kRun) return id + 1;
-  const DocumentId run_ids = id + 1 - run_from_;
-  const DocumentId last = std::max(id, counters.last_document);
-  const DocumentId skipped = std::min({documents_ / 2 * run_ids / kRun, last / kParts, last - id});
-  documents_ += skipped * kRun / run_ids;
-  run_ = 0;
-  return run_from_ = id + 1 + skipped;
+DocumentId DocumentCount::Add(DocumentId id) {
+  constexpr std::uint64_t kFoundPerPoint = 32;
+  const bool is_found = id < end_;
+  if (part_begin_ == 0) {
+    if (!is_found) return kNoDocument;
+    return ++documents_ < kCountedExactly ? id + 1 : BeginPart(id + 1);
+  }
+  if (found_ == 0) first_found_ = id;
+  if (is_found && ++found_ < kFoundPerPoint) return id + 1;
+  documents_ += static_cast<double>(found_) * static_cast<double>(part_end_ - part_begin_) /
+                static_cast<double>((is_found ? id + 1 : end_) - point_);
+  // No part is spent on a long gap, such as that of deleted documents.
+  return BeginPart(std::max(part_end_, first_found_));
+}
+
+// The points follow the golden ratio, so that no period in the data agrees with them.
+DocumentId DocumentCount::BeginPart(DocumentId from) {
+  constexpr DocumentId kPartMin = 256;
+  if (from >= end_) return kNoDocument;
+  const DocumentId size = std::min(std::max((end_ - from) / parts_left_, kPartMin), end_ - from);
+  const double fraction = std::fmod(static_cast<double>(parts_left_--) * std::numbers::phi, 1.0);
+  part_begin_ = from;
+  part_end_ = from + size;
+  found_ = 0;
+  return point_ = from + static_cast<DocumentId>(fraction * static_cast<double>(size));
 }
 
 Status AddScoreOfTerm(QueryContext& context, Account& account, const Demand& demand,

@@ -11,25 +11,35 @@ namespace beachdb::search {
 // of the count, so an estimate suffices for a larger one.
 inline constexpr std::uint64_t kCountedExactly = 900;
 
-// Counts the documents of a term with a bounded number of reads. After the exact part, it measures
-// the density of a few documents, skips ahead, and assumes the same density for the skipped IDs.
-// The result depends only on the IDs, so all replicas compute the same scores.
+// Counts the documents of a term with a bounded number of reads. After the exact part, it divides
+// the remaining IDs into parts, and measures the term's density at one point of each. The result
+// depends only on the IDs, so all replicas compute the same scores.
 class DocumentCount {
  public:
-  // Counts the next document of the term, and returns the ID from which the caller must continue.
-  DocumentId Add(DocumentId id, const Counters& counters);
-  std::uint64_t documents() const { return documents_; }
+  explicit DocumentCount(const Counters& counters) : end_(counters.last_document + 1) {}
+
+  // Receives the first document of the term from the ID that the previous call has returned, or
+  // from 1. It receives kNoDocument if there is none, and returns kNoDocument when it has finished.
+  DocumentId Add(DocumentId id);
+  double documents() const { return documents_; }
 
  private:
-  std::uint64_t documents_ = 0;
-  DocumentId run_from_ = 0;  // the ID at which the present measurement has begun
-  std::uint64_t run_ = 0;    // the documents in that measurement
+  DocumentId BeginPart(DocumentId from);
+
+  const DocumentId end_;
+  double documents_ = 0;
+  std::uint64_t parts_left_ = 32;
+  DocumentId part_begin_ = 0;  // It is 0 during the exact count.
+  DocumentId part_end_ = 0;
+  DocumentId point_ = 0;
+  DocumentId first_found_ = 0;  // from the point on
+  std::uint64_t found_ = 0;
 };
 
 struct TermStatistics {
   // The term's occurrences in the matching document. Each counts with the weight of its field.
   double frequency = 0;
-  std::uint64_t documents = 0;  // that have the term
+  double documents = 0;  // that have the term
 };
 
 // Adds the score of a term to the match, if the demand has a weight.
