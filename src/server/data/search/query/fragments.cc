@@ -1,7 +1,6 @@
 #include "search/query/fragments.h"
 
 #include <algorithm>
-#include <functional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -34,7 +33,9 @@ std::vector<Fragment> BestFragments(std::span<const TextWord> words, std::size_t
     fragments.back().end = i + 1;
     fragments.back().terms = terms.size();
   }
-  std::ranges::stable_sort(fragments, std::greater(), &Fragment::terms);
+  std::ranges::sort(fragments, [](const Fragment& a, const Fragment& b) {
+    return a.terms != b.terms ? a.terms > b.terms : a.first < b.first;
+  });
   fragments.resize(std::min<std::uint64_t>(fragments.size(), count));
   std::ranges::sort(fragments, {}, &Fragment::first);
   return fragments;
