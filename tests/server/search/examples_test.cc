@@ -305,6 +305,18 @@ CLUSTER_TEST(SearchExamplesTest, AllFieldsOfADocumentShareItsLimitOnTerms) {
   EXPECT_THAT(client.Ask("FT.INFO i"), HasSubstr("more than 100000 distinct"));
 }
 
+CLUSTER_TEST(SearchExamplesTest, ManyTagsAreListedAndFoundAcrossSlices) {
+  Form(1);
+  RespClient client = Connect(0);
+  ASSERT_EQ(client.Ask("FT.CREATE i SCHEMA t TAG"), "OK");
+  ASSERT_EQ(client.AskWords({"HSET", "a", "t", Repeated("{0:05},", 30'000)}), "1");
+  ASSERT_EQ(client.Ask("HSET b t other"), "1");
+  EXPECT_TRUE(client.Ask("FT.TAGVALS i t") ==
+              "[" + Repeated(R"("{0:05}" )", 30'000) + R"("other"])");
+  const std::string list = "@t:{" + Repeated("{0:05}x|", 30'000) + "other}";
+  EXPECT_EQ(client.AskWords({"FT.SEARCH", "i", list, "NOCONTENT"}), R"([1 "b"])");
+}
+
 CLUSTER_TEST(SearchExamplesTest, TheListsAndComparisonsOfAQueryAreLimited) {
   Form(1);
   RespClient client = Connect(0);
