@@ -15,6 +15,16 @@
 namespace beachdb::service::geo {
 namespace {
 
+using types::geo::CodeInScore;
+using types::geo::CornerOf;
+using types::geo::kEarthRadiusMeters;
+using types::geo::kGridBits;
+using types::geo::kRadiansPerDegree;
+using types::geo::MetersBetweenLatitudes;
+using types::geo::Square;
+using types::geo::SquareOfCode;
+using types::geo::Window;
+
 // ---- the blocks that a search reads -------------------------------------------------------------
 
 // A square of the coarser grid that has 2^bits columns and rows.
@@ -92,67 +102,6 @@ std::vector<Block> BlocksOf(const Area& area) {
   return blocks;
 }
 
-// ---- the parts of a block that can hold a match -------------------------------------------------
-
-// A rectangle of squares that contains the whole area. Both corners are included.
-class Window {
- public:
-  explicit Window(const Area& area) {
-    const Position center = area.center;
-    const double rise =
-        area.meters_per_unit * area.half_height / kEarthRadiusMeters / kRadiansPerDegree + kMargin;
-    if (center.latitude - rise > -kLatitudeMax)
-      low_.row = SquareAt({0, center.latitude - rise}).row;
-    if (center.latitude + rise < kLatitudeMax)
-      high_.row = SquareAt({0, center.latitude + rise}).row;
-
-    // By the haversine formula, sin(longitudes / 2) <= sin(angle / 2) / cos(highest latitude).
-    const double angle = area.meters_per_unit * area.half_width / kEarthRadiusMeters;
-    const double highest = std::min(std::abs(center.latitude) + rise, kLatitudeMax);
-    const double sine = angle / 2 / std::cos(highest * kRadiansPerDegree);
-    if (sine > 0.9) return;
-    const double reach = 2 * std::asin(sine) / kRadiansPerDegree + kMargin;
-    if (std::abs(center.longitude) + reach >= kLongitudeMax) return;
-    low_.column = SquareAt({center.longitude - reach, 0}).column;
-    high_.column = SquareAt({center.longitude + reach, 0}).column;
-  }
-
-  bool Contains(Square square) const { return Overlaps(square, square); }
-
-  // Returns the lowest code from `from` on that is in the window and in the block of 4^depth codes
-  // that begins at `first`.
-  std::optional<std::uint64_t> NextCode(std::uint64_t first, int depth, std::uint64_t from) const {
-    const std::uint64_t size = std::uint64_t{1} << 2 * depth;
-    if (first + size <= from) return std::nullopt;
-    const Square low = SquareOfCode(first);
-    if (!Overlaps(low, SquareOfCode(first + size - 1))) return std::nullopt;
-    if (first >= from)
-      return CodeOf({std::max(low.column, low_.column), std::max(low.row, low_.row)});
-    for (std::uint64_t quarter = first; quarter < first + size; quarter += size / 4) {
-      if (const auto code = NextCode(quarter, depth - 1, from)) return code;
-    }
-    return std::nullopt;
-  }
-
-  // Returns the code after the last one that is in both the window and such a block.
-  // REQUIRES: they overlap.
-  std::uint64_t EndCode(std::uint64_t first, int depth) const {
-    const Square high = SquareOfCode(first + (std::uint64_t{1} << 2 * depth) - 1);
-    return CodeOf({std::min(high.column, high_.column), std::min(high.row, high_.row)}) + 1;
-  }
-
- private:
-  static constexpr double kMargin = 1e-5;  // degrees; far more than any rounding error
-
-  bool Overlaps(Square low, Square high) const {
-    return low.column <= high_.column && high.column >= low_.column && low.row <= high_.row &&
-           high.row >= low_.row;
-  }
-
-  Square low_;
-  Square high_{UINT32_MAX, UINT32_MAX};
-};
-
 // ---- the search ---------------------------------------------------------------------------------
 
 // Returns the distance of a position from the centre, or nullopt if it is outside the area.
@@ -214,7 +163,8 @@ Result<bool> VisitBlock(types::SortedSet& set, const Area& area, const Window& w
 }  // namespace
 
 Status VisitArea(types::SortedSet& set, const Area& area, const PlaceVisitor& visit) {
-  const Window window(area);
+  const Window window(area.center, area.meters_per_unit * area.half_width,
+                      area.meters_per_unit * area.half_height);
   for (const Block& block : BlocksOf(area)) {
     ASSIGN_OR_RETURN(const bool wants_more, VisitBlock(set, area, window, block, visit));
     if (!wants_more) break;

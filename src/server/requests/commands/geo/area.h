@@ -10,10 +10,12 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "commands/geo/geohash.h"
+#include "types/geo/geohash.h"
 #include "types/sorted_set/sorted_set.h"
 
 namespace beachdb::service::geo {
+
+using types::geo::Position;
 
 struct Area {
   Position center;

@@ -1,5 +1,5 @@
 // Implements the geo commands. A geo key is an ordinary sorted set whose scores encode positions
-// (see geohash.h).
+// (see types/geo/geohash.h).
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -19,7 +19,6 @@
 #include "base/try.h"
 #include "commands/destination.h"
 #include "commands/geo/area.h"
-#include "commands/geo/geohash.h"
 #include "commands/geo/search_options.h"
 #include "commands/option_parser.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
@@ -27,10 +26,13 @@
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/request_keys.h"
+#include "types/geo/geohash.h"
 
 namespace beachdb::service {
 namespace geo {
 namespace {
+
+using types::geo::PositionOfScore;
 
 // Writes 17 decimal places without the trailing zeros.
 void ReplyDegrees(Call& call, double degrees) {

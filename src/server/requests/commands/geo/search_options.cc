@@ -97,7 +97,7 @@ class SearchParser {
     if (set_.size() == 0) return OkStatus();
     ASSIGN_OR_RETURN(const std::optional<double> score, set_.Score(call_.args[i]));
     if (!score) return InvalidArgument("could not decode requested zset member");
-    parsed_.area.center = PositionOfScore(*score);
+    parsed_.area.center = types::geo::PositionOfScore(*score);
     return OkStatus();
   }
 

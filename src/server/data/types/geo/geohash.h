@@ -11,8 +11,9 @@
 #include <array>
 #include <cstdint>
 #include <numbers>
+#include <optional>
 
-namespace beachdb::service::geo {
+namespace beachdb::types::geo {
 
 inline constexpr int kGridBits = 26;
 inline constexpr double kLongitudeMax = 180;
@@ -53,4 +54,29 @@ double MetersBetweenLatitudes(double a, double b);
 // Returns the distance on a sphere, by the haversine formula.
 double MetersBetween(Position a, Position b);
 
-}  // namespace beachdb::service::geo
+// A rectangle of squares that contains a circle or a box. Both corners are included.
+class Window {
+ public:
+  // The sizes are the distances from the centre to the edges. The centre may be beyond the map's
+  // northern or southern edge.
+  Window(Position center, double half_width_meters, double half_height_meters);
+
+  bool Contains(Square square) const { return Overlaps(square, square); }
+  // Returns the lowest code from `from` on that is in the window and in the block of 4^depth codes
+  // that begins at `first`.
+  std::optional<std::uint64_t> NextCode(std::uint64_t first, int depth, std::uint64_t from) const;
+  // Returns the code after the last one that is in both the window and such a block.
+  // REQUIRES: they overlap.
+  std::uint64_t EndCode(std::uint64_t first, int depth) const;
+
+ private:
+  bool Overlaps(Square low, Square high) const {
+    return low.column <= high_.column && high.column >= low_.column && low.row <= high_.row &&
+           high.row >= low_.row;
+  }
+
+  Square low_;
+  Square high_{UINT32_MAX, UINT32_MAX};
+};
+
+}  // namespace beachdb::types::geo

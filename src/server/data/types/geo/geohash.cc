@@ -1,11 +1,11 @@
-#include "commands/geo/geohash.h"
+#include "types/geo/geohash.h"
 
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <string_view>
 
-namespace beachdb::service::geo {
+namespace beachdb::types::geo {
 namespace {
 
 constexpr double kGridSize = 1u << kGridBits;
@@ -106,4 +106,44 @@ double MetersBetween(Position a, Position b) {
   return 2 * kEarthRadiusMeters * std::asin(std::min(std::sqrt(haversine), 1.0));
 }
 
-}  // namespace beachdb::service::geo
+Window::Window(Position center, double half_width_meters, double half_height_meters) {
+  constexpr double kMargin = 1e-5;  // degrees; far more than any rounding error
+  const double rise = half_height_meters / kEarthRadiusMeters / kRadiansPerDegree + kMargin;
+  const auto row_at = [](double latitude) {
+    return SquareAt({0, std::clamp(latitude, -kLatitudeMax, kLatitudeMax)}).row;
+  };
+  low_.row = row_at(center.latitude - rise);
+  if (center.latitude + rise < kLatitudeMax) high_.row = row_at(center.latitude + rise);
+
+  // By the haversine formula, sin(longitudes / 2) <= sin(angle / 2) / cos(highest latitude).
+  const double angle = half_width_meters / kEarthRadiusMeters;
+  const double latitude = std::abs(center.latitude);
+  const double highest = std::max(latitude, std::min(latitude + rise, kLatitudeMax));
+  const double sine = angle / 2 / std::cos(highest * kRadiansPerDegree);
+  if (sine > 0.9) return;
+  const double reach = 2 * std::asin(sine) / kRadiansPerDegree + kMargin;
+  if (std::abs(center.longitude) + reach >= kLongitudeMax) return;
+  low_.column = SquareAt({center.longitude - reach, 0}).column;
+  high_.column = SquareAt({center.longitude + reach, 0}).column;
+}
+
+std::optional<std::uint64_t> Window::NextCode(std::uint64_t first, int depth,
+                                              std::uint64_t from) const {
+  const std::uint64_t size = std::uint64_t{1} << 2 * depth;
+  if (first + size <= from) return std::nullopt;
+  const Square low = SquareOfCode(first);
+  if (!Overlaps(low, SquareOfCode(first + size - 1))) return std::nullopt;
+  if (first >= from)
+    return CodeOf({std::max(low.column, low_.column), std::max(low.row, low_.row)});
+  for (std::uint64_t quarter = first; quarter < first + size; quarter += size / 4) {
+    if (const auto code = NextCode(quarter, depth - 1, from)) return code;
+  }
+  return std::nullopt;
+}
+
+std::uint64_t Window::EndCode(std::uint64_t first, int depth) const {
+  const Square high = SquareOfCode(first + (std::uint64_t{1} << 2 * depth) - 1);
+  return CodeOf({std::min(high.column, high_.column), std::min(high.row, high_.row)}) + 1;
+}
+
+}  // namespace beachdb::types::geo
