@@ -16,6 +16,7 @@
 #include "daemon/saving/saver.h"
 #include "daemon/shard_inspection.h"
 #include "daemon/startup/copied_clock.h"
+#include "daemon/startup/foreign_writes.h"
 #include "daemon/users/user_keeper.h"
 #include "inspector/archive_search.h"
 #include "io/private_files.h"
@@ -239,6 +240,7 @@ Status Server::OpenDatabase() {
       RETURN_IF_ERROR(OpenStandaloneDatabase(engine));
       RETURN_IF_ERROR(RefuseCopyOfShard(shard_));
       RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
+      RETURN_IF_ERROR(ReindexAfterForeignWrites(*shard_.db.Current(), service_.logger));
       RETURN_IF_ERROR(service::LoadFollowState(shard_));
       RETURN_IF_ERROR(shard_.stored_options.Load());
       RETURN_IF_ERROR(shard_.jobs->Load());
@@ -254,8 +256,10 @@ Status Server::OpenDatabase() {
   }
   RETURN_IF_ERROR(predecessor::TakeOverFromRedis(service_, {.should_stop = context_.should_stop}));
   if (settings.cluster != service::kClusterJoin &&
-      cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory).ok())
+      cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory).ok()) {
     RETURN_IF_ERROR(ConvertCopiedClock(shard_.directory, engine));
+    RETURN_IF_ERROR(ReindexAfterForeignWrites(shard_.directory, engine));
+  }
   cluster::NodeOptions options{
       .engine = engine, .version = context_.peer_version, .ttl_clock = context_.ttl_clock};
   ASSIGN_OR_RETURN(options.listeners, ListenOn(context_.network, settings, settings.peer_port));

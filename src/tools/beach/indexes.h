@@ -13,7 +13,8 @@ namespace beachdb::tools {
 using rdb_keys::IndexDefinition;
 using rdb_keys::IndexDefinitions;
 
-// Makes the next server index all keys again. Call it before any write that bypasses the server.
+// Makes the next server index all keys again. Call it before any write that bypasses the server,
+// which notices such a write only in a directory that it has marked (service/write/own_writes.h).
 Status RestartIndexes(Db& db);
 
 // Returns the indexes of all databases. REQUIRES: the connection uses database 0.

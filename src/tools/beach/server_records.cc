@@ -7,7 +7,7 @@
 #include "rdb_keys/stored_libraries.h"
 #include "search/catalog.h"
 #include "server_base/option_keys.h"
-#include "service/write/own_writes.h"
+#include "server_base/own_write_key.h"
 #include "types/body_keys.h"
 #include "types/receipt.h"
 #include "types/transfer/contents.h"
@@ -49,7 +49,7 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
   for (const char* name : {"job-queues", "maxmemory", "stream-idmp", "users"})
     add_prefix(std::string(kNamedOptionPrefix) + name);
   add_prefix(types::kStagePrefix);
-  add_key(service::kOwnWriteKey);
+  add_key(kOwnWriteKey);
   ASSIGN_OR_RETURN(const bool has_functions, records.Get(rdb_keys::kLibraryIndexBegin, value));
   if (has_functions && value.empty()) add_prefix(rdb_keys::kLibraryIndexBegin);
   ASSIGN_OR_RETURN(const bool has_receipts, types::HasReceiptCounter(records));

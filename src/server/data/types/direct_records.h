@@ -19,7 +19,10 @@ namespace beachdb::types {
 
 class DirectRecords final : public Records {
  public:
-  explicit DirectRecords(Db& db) : db_(db) {}
+  // With kReserve, a full disk accepts the puts as it accepts deletions.
+  enum class Space : std::uint8_t { kFree, kReserve };
+
+  explicit DirectRecords(Db& db, Space space = Space::kFree) : db_(db), space_(space) {}
 
   Result<bool> Get(std::string_view key, std::string& value) override {
     return SnapshotRecords(db_).Get(key, value);
@@ -33,6 +36,7 @@ class DirectRecords final : public Records {
     RETURN_IF_ERROR(record.is_metadata
                         ? batch.PutMarked(record.key, record.value, record.expires_at_ms)
                         : batch.PutExpiringMs(record.key, record.value, record.expires_at_ms));
+    if (space_ == Space::kReserve) batch.CountAsDeletion();
     return db_.Write(batch);
   }
   Status Delete(std::string_view key) override { return db_.Delete(key); }
@@ -46,6 +50,7 @@ class DirectRecords final : public Records {
 
  private:
   Db& db_;
+  const Space space_;
   Random random_{0};
 };
 

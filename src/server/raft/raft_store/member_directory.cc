@@ -12,6 +12,7 @@
 #include "raft_store/node_file.h"
 #include "server_base/data_directory.h"
 #include "server_base/option_keys.h"
+#include "server_base/own_write_key.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -93,6 +94,7 @@ Result<NodeIdentity> FoundCluster(const std::string& directory, const Options& o
       old.cluster != 0 && !has_peers ? old.time_ms : std::max(old.time_ms, wall_ms);
   ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(db));
   RETURN_IF_ERROR(CreateMarker(environment.file_system(), directory, kLogPendingName));
+  RETURN_IF_ERROR(ForgetOwnWrites(db));
   const bool has_no_ttl = !has_keys && old.cluster == 0;
   RETURN_IF_ERROR(has_no_ttl ? db.Put(kNoTtlKey, "") : db.Delete(kNoTtlKey));
   RETURN_IF_ERROR(

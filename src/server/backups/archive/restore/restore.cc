@@ -26,6 +26,7 @@
 #include "io/file_system.h"
 #include "raft_store/applied_state.h"
 #include "server_base/data_directory.h"
+#include "server_base/own_write_key.h"
 
 namespace beachdb::archive {
 namespace {
@@ -197,6 +198,7 @@ class Restorer {
                                                            options_.restart_indexes));
     report_.warnings.insert(report_.warnings.end(), warnings.begin(), warnings.end());
     RETURN_IF_ERROR(RemoveClusterState(db));
+    RETURN_IF_ERROR(ForgetOwnWrites(db));
     return db.Flush();
   }
 

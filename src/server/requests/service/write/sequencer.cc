@@ -102,7 +102,8 @@ void Sequencer::Evaluate(Proposal& proposal, FairQueue& waiting) {
 void Sequencer::BuildBatch(Proposal& proposal) const {
   proposal.BuildBatch();
   if (!proposal.puts) proposal.batch.CountAsDeletion();
-  if (!proposal.changes_data) MarkOwnWrite(shard_, proposal.batch);
+  MarkOwnWrite(shard_, proposal.batch,
+               proposal.changes_data ? OwnWrite::kChangesData : OwnWrite::kKeepsData);
   AddTimeStamp(proposal.batch);
 }
 
