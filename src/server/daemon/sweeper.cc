@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "commands/keys/sweep.h"
 #include "raft_store/applied_state.h"
@@ -161,20 +162,48 @@ Status IndexUpkeep::RunRound() {
   ASSIGN_OR_RETURN(const std::vector<search::Index> indexes,
                    search::ListIndexes(records, std::nullopt));
   std::vector<Step> steps;
+  std::vector<const search::Index*> outdated;
+  bool is_rebuilding = false;
   for (const search::Index& index : indexes) {
     if (!service::HoldsIndexesOf(shard_, index.database)) continue;
     ASSIGN_OR_RETURN(const auto backfill, search::Backfill::Read(records, index.keys));
     if (backfill) steps.push_back({"backfill", std::to_string(index.id)});
-    ASSIGN_OR_RETURN(const bool needs_sweep, NeedsSweep(*db, records, index));
+    if (backfill && !paused_until_.contains(steps.back()))
+      is_rebuilding |= index.previous != nullptr;
+    ASSIGN_OR_RETURN(const bool needs_sweep, NeedsSweep(*db, records, index.serving()));
     if (needs_sweep) steps.push_back({"due", std::to_string(index.id)});
+    if (index.schema.IsOutdated()) outdated.push_back(&index);
   }
+  // A rebuild needs the disk space of a second index, so the upgrades run one after the other.
+  Status upgraded;
+  if (!is_rebuilding) upgraded = AddUpgrade(*db, outdated, steps);
   std::erase_if(steps, [this](const Step& step) { return paused_until_.contains(step); });
-  if (steps.empty()) return OkStatus();
+  if (steps.empty()) return upgraded;
   // The indexes take turns. A round has only one kind of step, so that a failure names its cause.
   latest_step_ = steps[rounds_++ % steps.size()];
   for (std::size_t i = 0; i < kStepsPerRound; ++i) sender_.Sweep(latest_step_);
   has_backlog_ = true;
   return OkStatus();
+}
+
+Status IndexUpkeep::AddUpgrade(const Db& db, const std::vector<const search::Index*>& outdated,
+                               std::vector<Step>& steps) const {
+  if (outdated.empty() ||
+      service::UsableIndexFormat(shard_.service) != search::IndexFormat::kLatest)
+    return OkStatus();
+  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, shard_.db.fs().FreeSpace(shard_.directory));
+  for (const search::Index* const index : outdated) {
+    const std::string& prefix = index->keys.prefix();
+    ASSIGN_OR_RETURN(const RangeEstimate size,
+                     db.EstimateRange(prefix, search::EndOfPrefix(prefix)));
+    if (2 * size.bytes > free_bytes) continue;
+    steps.push_back({"upgrade", std::to_string(index->id)});
+    return OkStatus();
+  }
+  return Error(Code::kNoSpace,
+               fmt::format("the index '{}' keeps the slower format of an earlier release until "
+                           "twice its size is free on the disk",
+                           EscapeBytes(outdated.front()->name)));
 }
 
 Result<bool> IndexUpkeep::NeedsSweep(const Db& db, types::Records& records,

@@ -64,8 +64,8 @@ class WaitAlarm {
 };
 
 // Finds the work of a shard's search indexes, and sends it to the sequencer in short steps: the
-// backfill of a new index, and the removal of the documents that have expired. It is a part of the
-// sweeper, and works only on the leader.
+// backfill of a new index, the upgrade of one in an outdated format, and the removal of the
+// documents that have expired. It is a part of the sweeper, and works only on the leader.
 //
 // Thread safety: one thread at a time calls RunRound. Any thread may call has_backlog.
 class IndexUpkeep {
@@ -82,6 +82,10 @@ class IndexUpkeep {
  private:
   using Step = std::vector<std::string>;  // the arguments of BEACH.SWEEP
 
+  // Adds the step that begins to rebuild one of the indexes, unless the cluster's version forbids
+  // that. Returns an error if the disk lacks the space for each of them.
+  Status AddUpgrade(const Db& db, const std::vector<const search::Index*>& outdated,
+                    std::vector<Step>& steps) const;
   // Returns whether the index has expired documents, or many deleted due records to pass.
   Result<bool> NeedsSweep(const Db& db, types::Records& records, const search::Index& index) const;
 

@@ -21,6 +21,12 @@ bool IsTemporaryError(const Response& reply) {
          (reply.text == "-TRYAGAIN" && !reply.bytes.starts_with("TRYAGAIN no space"));
 }
 
+bool SaysIndexing(const Response& info) {
+  const auto name = std::ranges::find(info.items, "indexing", &Response::bytes);
+  EXPECT_NE(name, info.items.end()) << info.text << info.bytes;
+  return name != info.items.end() && name[1].bytes == "1";
+}
+
 void AppendCommands(std::vector<Words>& commands, const std::vector<Words>& more) {
   commands.insert(commands.end(), more.begin(), more.end());
 }
@@ -30,7 +36,8 @@ void AppendCommands(std::vector<Words>& commands, const std::vector<Words>& more
 std::string Shown(const Words& command) {
   Words words;
   for (const std::string& word : command)
-    words.push_back("'" + EscapeBytes(word.substr(0, 400)) + (word.size() > 400 ? "...'" : "'"));
+    words.push_back("'" + EscapeBytes(word.substr(0, 400), 400) +
+                    (word.size() > 400 ? "...'" : "'"));
   return fmt::format("{}", fmt::join(words, " "));
 }
 
@@ -90,6 +97,18 @@ void Checker::Compare(int database, const std::vector<const Index*>& indexes,
   AskAndJudge(database, indexes, questions, writes);
 }
 
+void Checker::CompareDuringRebuild(const Index& previous) {
+  std::vector<Question> questions = {Question::ForAllKeys(previous)};
+  for (int i = 0; i < kQuestionsPerIndex; ++i)
+    questions.push_back(Question::Draw(random_, previous));
+  AskAndJudge(previous.database, {&previous}, {questions}, {{"FT.INFO", previous.name}},
+              /*only_during_rebuild=*/true);
+}
+
+bool Checker::IsBuilding(const Index& index) {
+  return SaysIndexing(Ask(index.database, {{"FT.INFO", index.name}})[0]);
+}
+
 void Checker::CompareThoroughly(const Index& index) {
   std::vector<Question> questions = Question::WithoutFilter(random_, index);
   questions.push_back(Question::ForAllKeys(index));
@@ -106,7 +125,7 @@ void Checker::CompareScores(const Index& index) {
 
 void Checker::AskAndJudge(int database, const std::vector<const Index*>& indexes,
                           const std::vector<std::vector<Question>>& questions,
-                          const std::vector<Words>& writes) {
+                          const std::vector<Words>& writes, bool only_during_rebuild) {
   std::vector<Words> queries;
   for (const std::vector<Question>& of_index : questions) {
     for (const Question& question : of_index) AppendCommands(queries, question.commands);
@@ -131,6 +150,10 @@ void Checker::AskAndJudge(int database, const std::vector<const Index*>& indexes
     std::span<const Response> replies = writes.empty() ? all : all.back().items;
     ASSERT_EQ(replies.size(), writes.size() + 2 * reads.size() + queries.size())
         << all.back().text << " " << all.back().bytes;
+    if (only_during_rebuild) {
+      if (!SaysIndexing(replies.front())) return;
+      ++counts_["comparisons_in_rebuilds"];
+    }
     const Keys keys = KeysIn(replies.subspan(writes.size()));
     if (keys != KeysIn(replies.last(reads.size()))) continue;
     replies = replies.subspan(writes.size() + reads.size());

@@ -33,7 +33,12 @@ class Checker {
   // questions follow them in one transaction. REQUIRES: all indexes are in the database.
   void Compare(int database, const std::vector<const Index*>& indexes,
                const std::vector<Words>& writes = {});
-  // Does the same for one index, but with more questions, some of which name each field.
+  // Does the same for the previous version of an index, if its rebuild outlasts the questions. They
+  // are in one transaction, so other clients may write.
+  void CompareDuringRebuild(const Index& previous);
+  // Returns whether FT.INFO says that the index is being built.
+  bool IsBuilding(const Index& index);
+  // Does the same as Compare for one index, but with more questions, some of which name each field.
   void CompareThoroughly(const Index& index);
   // Does the same with questions for scores. REQUIRES: no key or field has a TTL.
   void CompareScores(const Index& index);
@@ -42,7 +47,7 @@ class Checker {
   // `questions` has one list for each index.
   void AskAndJudge(int database, const std::vector<const Index*>& indexes,
                    const std::vector<std::vector<Question>>& questions,
-                   const std::vector<Words>& writes);
+                   const std::vector<Words>& writes, bool only_during_rebuild = false);
   std::vector<Words> ReadCommands() const;
   Keys KeysIn(std::span<const Response> replies) const;
   void Judge(const Index& index, const std::vector<Question>& questions, const Keys& keys,

@@ -301,8 +301,8 @@ CLUSTER_TEST(SearchExamplesTest, AllFieldsOfADocumentShareItsLimitOnTerms) {
   ASSERT_EQ(client.Ask("FT.CREATE i SCHEMA t TAG n NUMERIC"), "OK");
   ASSERT_EQ(client.AskWords({"HSET", "a", "t", Repeated("{0},", 100'000)}), "1");
   EXPECT_EQ(client.Ask("FT.SEARCH i @t:{99999} NOCONTENT"), R"([1 "a"])");
-  EXPECT_EQ(client.Ask("HSET a n 1\nFT.SEARCH i @t:{99999} NOCONTENT"), "1, [0]");
-  EXPECT_THAT(client.Ask("FT.INFO i"), HasSubstr("more than 100000 distinct"));
+  EXPECT_THAT(client.Ask("HSET a n 1"), HasSubstr("more than 100000 distinct"));
+  EXPECT_EQ(client.Ask("FT.SEARCH i @t:{99999} NOCONTENT"), R"([1 "a"])");
 }
 
 CLUSTER_TEST(SearchExamplesTest, ManyTagsAreListedAndFoundAcrossSlices) {

@@ -19,6 +19,7 @@ std::vector<History::Fault> History::DrawFaults() {
                                &History::FillDisks, &History::Evict};
   if (topology_ != Topology::kServer)
     faults.insert(faults.end(), {&History::FailOver, &History::IsolateLeader});
+  if (node(0).version == cluster::kOldestVersion) faults.push_back(&History::UpgradeNodes);
   if (topology_ == Topology::kShards) faults.push_back(&History::SplitHome);
   for (std::size_t i = faults.size(); i > 1; --i)
     std::swap(faults[i - 1], faults[random_.Uniform(i)]);
@@ -80,6 +81,7 @@ void History::FillDisks() {
     Demand(database, {"DEL", keys.hashes.begin()->first});
     ++counts_["removals_on_full_disks"];
   }
+  CompareRebuilds();
   // A backfill needs space, and a query would wait for it.
   if (CountIndexesWith(search::IndexKeys::Kind::kBackfill) == 0) {
     CompareAll();
@@ -141,6 +143,25 @@ void History::IsolateLeader() {
   Heal();
   AwaitVoters(size());
   ++counts_["failovers"];
+}
+
+// The indexes are compared before, during and after their upgrade to the latest format.
+void History::UpgradeNodes() {
+  StopWriters();
+  CompareAll();
+  for (int i = 0; i < size(); ++i) {
+    node(i).version = cluster::kProtocolVersion;
+    Restart(i);
+    AwaitVoters(size());
+  }
+  WaitUntil("an upgrade begins", [this] {
+    for (int i = 0; i < size(); ++i) {
+      if (node(i).logged.find("rebuilding the search index") != std::string::npos) return true;
+    }
+    return false;
+  });
+  Write();
+  ++counts_["upgrades"];
 }
 
 void History::SplitHome() {

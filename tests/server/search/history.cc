@@ -113,6 +113,10 @@ void History::StartNodes() {
 }
 
 void History::PlayRounds() {
+  // Some clusters begin with the indexes of release 0.5.0.
+  if (topology_ == Topology::kCluster && keys_.size() > 100) {
+    for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kOldestVersion;
+  }
   StartNodes();
   CreateIndex();
   CreateIndex();
@@ -217,13 +221,17 @@ void History::ChangeIndexes() {
     ++counts_["flushes"];
     CreateDocuments(database);
   } else if (!index.later_fields.empty() && random_.OneIn(3)) {
+    // Only a complete index answers queries during its rebuild.
+    const bool keeps_serving =
+        !checker_.IsBuilding(index) && node(0).version > cluster::kOldestVersion;
+    previous_[index.name] = keeps_serving ? std::optional(index) : std::nullopt;
     index.fields.push_back(index.later_fields.back());
     index.later_fields.pop_back();
     Words command = {"FT.ALTER", index.name, "SCHEMA", "ADD"};
     Append(command, index.fields.back().Definition());
     Demand(database, command);
     ++counts_["alterations"];
-    return;
+    return CompareRebuilds();
   } else if (indexes_.size() == kIndexesMax || random_.OneIn(4)) {
     Demand(database, PartsOf("FT.DROPINDEX " + index.name + (random_.OneIn(4) ? " DD" : "")));
     indexes_.erase(std::string(index.name));
@@ -257,7 +265,16 @@ std::vector<const Index*> History::IndexesOf(int database) const {
   return indexes;
 }
 
+void History::CompareRebuilds() {
+  for (const auto& [name, previous] : previous_) {
+    if (previous) checker_.CompareDuringRebuild(*previous);
+  }
+}
+
 void History::CompareAll() {
+  CompareRebuilds();
+  for (const auto& rebuild : std::exchange(previous_, {}))
+    WaitUntil("the rebuild ends", [&] { return !checker_.IsBuilding(indexes_.at(rebuild.first)); });
   for (int database = 0; database < kDatabases; ++database) {
     const std::vector<const Index*> indexes = IndexesOf(database);
     EXPECT_EQ(Demand(database, {"FT._LIST"}).items.size(), indexes.size());
@@ -309,6 +326,7 @@ void History::DropWithDocuments() {
 
 void History::Verify() {
   for (int i = 0; i < size(); ++i) {
+    EXPECT_THAT(node(i).logged, testing::Not(testing::HasSubstr("another program has written")));
     EXPECT_THAT(Ask(i, "BEACH.VERIFY"), testing::Not(testing::ContainsRegex("^[-(]")));
     std::vector<std::shared_ptr<Db>> replicas;
     VisitReplicas(i, [&](service::Shard& shard) { replicas.push_back(shard.db.Current()); });

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,8 @@ class History final : public cluster_test::ShardedCluster {
   // Sends a command that must succeed, and returns its reply.
   Response Demand(int database, const Words& command);
   std::vector<const Index*> IndexesOf(int database) const;
+  // Compares the indexes that FT.ALTER may still be rebuilding with their previous schemas.
+  void CompareRebuilds();
   void CompareAll();
   void CompareAfterExpiry(int database);
   void CreateExpiringHashes();
@@ -64,6 +67,7 @@ class History final : public cluster_test::ShardedCluster {
   void FailOver();
   void IsolateLeader();
   void SplitHome();
+  void UpgradeNodes();
   cluster::ShardNumber HomeOf(int database);
   void ExpectPurgedIndexes();
 
@@ -74,6 +78,8 @@ class History final : public cluster_test::ShardedCluster {
   WriteGenerator generator_{random_, keys_};
   Checker checker_{*this, random_, keys_, counts_};
   std::map<std::string, Index> indexes_;  // by their names
+  // Each altered index has the version that may still answer its queries, if that is known.
+  std::map<std::string, std::optional<Index>> previous_;
   std::vector<std::unique_ptr<net::Thread>> writers_;
   std::uint64_t next_form_ = 0;
 };

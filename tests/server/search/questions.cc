@@ -168,7 +168,7 @@ SortKey SortKeyOf(const Index& index, const Field& field, const Document& docume
   if (value.strings.empty()) return std::nullopt;
   const bool ignores_case =
       field.is_sortable && !field.is_unnormalized && !index.is_on_json && !field.is_case_sensitive;
-  return std::pair(0.0, ignores_case ? Folded(value.strings[0]) : value.strings[0]);
+  return std::pair(0.0, ignores_case ? InSortingCase(value.strings[0]) : value.strings[0]);
 }
 
 // Documents without a value come last in both directions.

@@ -31,16 +31,19 @@ void Append(Words& words, const Words& more) {
   words.insert(words.end(), more.begin(), more.end());
 }
 
+// "ßaal" and "SSaal" differ in lower case, but not in folded case.
 std::string DrawTag(Random& random) {
   // An index shortens these tags, which differ only at their ends.
   if (random.OneIn(12)) return std::string(1500, 'l') + OneOf(random, {"ong", "arge"});
-  return OneOf(random, {"red", "red", "Red", "RED", "reddish", "blue", "blue", "dark blue", "the",
-                        "true", "a-b.c@d", "x;y", "x", "42", "Ärger", "ärger", ""});
+  return OneOf(random,
+               {"red", "red", "Red", "RED", "reddish", "blue", "blue", "dark blue", "the", "true",
+                "a-b.c@d", "x;y", "x", "42", "Ärger", "ärger", "ßaal", "SSaal", ""});
 }
 
 std::string DrawWord(Random& random) {
-  return OneOf(random, {"jump", "Jumps", "jumping", "JUMPED", "connect", "connection", "apple",
-                        "apples", "cat", "cats", "Ärger", "ärger", "users.42", "snake_case"});
+  return OneOf(random,
+               {"jump", "Jumps", "jumping", "JUMPED", "connect", "connection", "apple", "apples",
+                "cat", "cats", "Ärger", "ärger", "ßaal", "SSaal", "users.42", "snake_case"});
 }
 
 std::string DrawText(Random& random) {
@@ -98,6 +101,13 @@ std::string Folded(std::string_view text) {
     folded += static_cast<char>(std::tolower(static_cast<unsigned char>(byte)));
     if (byte == '\x84' && folded.ends_with("Ä")) folded.replace(folded.size() - 2, 2, "ä");
   }
+  return folded;
+}
+
+std::string InSortingCase(std::string_view text) {
+  std::string folded = Folded(text);
+  for (std::size_t at = 0; (at = folded.find("ß", at)) != std::string::npos;)
+    folded.replace(at, 2, "ss");
   return folded;
 }
 

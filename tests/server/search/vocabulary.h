@@ -45,6 +45,8 @@ std::string BlobOf(const Numbers& vector);
 // Puts a backslash before each space and each punctuation mark.
 std::string Escaped(std::string_view word);
 std::string Folded(std::string_view text);
+// Works like Folded, but also turns ß into ss, as a sort does.
+std::string InSortingCase(std::string_view text);
 std::string InUpperCase(std::string_view text);
 // Returns the words of a text in folded case, without the default stop words.
 Words WordsOf(std::string_view text);

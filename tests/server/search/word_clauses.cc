@@ -25,7 +25,7 @@ Clause ForAnySentence(std::string text, const std::vector<const Field*>& fields,
           }};
 }
 
-// Returns the Levenshtein distance. The only character with several bytes is "ä".
+// Returns the Levenshtein distance. The only characters with several bytes are "ä" and "ß".
 std::size_t EditsBetween(std::string a, std::string b) {
   std::erase(a, '\xc3');
   std::erase(b, '\xc3');

@@ -188,8 +188,8 @@ SIM_TEST(SearchIndexesTest, AnUnsuitableDocumentIsStoredAndReported) {
   EXPECT_EQ(Ask(fmt::format("HSET d:1 n many\n{}", kCount)), "0, [0]");
   EXPECT_THAT(Ask("FT.INFO i"), HasSubstr(R"(Invalid numeric value: 'many'" "last indexing )"
                                           R"(error key" "d:1")"));
-  Connect().AskWords({"HSET", "d:" + std::string(kMaxKeySize - 4, 'k'), "n", "1"});
-  EXPECT_THAT(Ask("FT.INFO i"), HasSubstr("the key is too long for an index"));
+  EXPECT_THAT(Connect().AskWords({"HSET", "d:" + std::string(kMaxKeySize - 4, 'k'), "n", "1"}),
+              HasSubstr("the key is too long for an index"));
   EXPECT_THAT(Problems(*this), IsEmpty());
 }
 

@@ -10,41 +10,75 @@
 namespace beachdb::search {
 namespace {
 
-constexpr char kLastIndexTag = '\xc1';
-constexpr char kAliasKind = 'a', kDefinitionKind = kDefinitionPrefix.back();
+constexpr char kTagOfFirstFormat = '\xc1', kTagOfLaterFormats = '\xe1';
+constexpr char kAliasKind = 'a', kDefinitionKind = kDefinitionPrefix.back(),
+               kPreviousKind = kPreviousPrefix.back();
 constexpr std::size_t kCatalogPrefixSize = types::kLastIndexKey.size() + 2;
 
 std::string CatalogKey(char kind, int database, std::string_view name = {}) {
   return (std::string(types::kLastIndexKey) + kind + static_cast<char>(database)).append(name);
 }
 
-// Returns the latest ID, or 0 if no index has ever been created.
-Result<std::uint64_t> LastIndexId(types::Records& records) {
+struct IndexCounter {
+  char tag = kTagOfFirstFormat;
+  std::uint64_t last_id = 0;  // It is 0 if no index has ever been created.
+};
+
+Result<IndexCounter> ReadIndexCounter(types::Records& records) {
   std::string last;
   ASSIGN_OR_RETURN(const bool exists, records.Get(types::kLastIndexKey, last));
-  if (!exists || last.size() != 1 + sizeof(std::uint64_t) || last.front() != kLastIndexTag)
-    return std::uint64_t{0};
-  return types::ReadBigEndian(std::string_view(last).substr(1));
+  if (!exists || last.size() != 1 + sizeof(std::uint64_t) ||
+      (last.front() != kTagOfFirstFormat && last.front() != kTagOfLaterFormats))
+    return IndexCounter();
+  return IndexCounter{last.front(), types::ReadBigEndian(std::string_view(last).substr(1))};
+}
+
+Status PutDefinition(types::Records& records, char kind, const Index& index) {
+  std::string definition;
+  if (index.schema.format != IndexFormat::kFoldedCase)
+    PutVarint64(definition += '\0', static_cast<std::uint64_t>(index.schema.format));
+  PutVarint64(definition, index.id);
+  for (const std::string& argument : index.schema.arguments)
+    PutLengthPrefixed(definition, argument);
+  return records.Put({CatalogKey(kind, index.database, index.name), definition});
+}
+
+Error UnreadableDefinition(const std::string& why) {
+  return {Code::kNotSupported, "ERR this build cannot read the definition of an index: " + why};
 }
 
 Result<Index> DecodeDefinition(types::Records& records, std::string_view key,
                                std::string_view value) {
   constexpr std::uint64_t kParsingWorkPerByte = 16;
   RETURN_IF_ERROR(records.Spend(kParsingWorkPerByte * value.size()));
-  std::uint64_t id = 0;
-  if (key.size() < kCatalogPrefixSize || !GetVarint64(value, id))
+  std::uint64_t id = 0, format = 0;
+  if (key.size() < kCatalogPrefixSize || !GetVarint64(value, id) ||
+      (id == 0 && !(GetVarint64(value, format) && GetVarint64(value, id))))
     return DamagedIndex("the definition");
+  if (format > static_cast<std::uint64_t>(IndexFormat::kLatest))
+    return UnreadableDefinition("it has the format of a later release, so upgrade this program");
   std::vector<std::string_view> arguments;
   while (!value.empty()) {
     if (!GetLengthPrefixed(value, arguments.emplace_back())) return DamagedIndex("the definition");
   }
-  Result<Schema> schema = Schema::Parse(arguments);
-  if (!schema.ok()) {
-    return Error(Code::kNotSupported, "ERR this build cannot read the definition of an index: " +
-                                          schema.error().message());
-  }
+  Result<Schema> schema = Schema::Parse(arguments, static_cast<IndexFormat>(format));
+  if (!schema.ok()) return UnreadableDefinition(schema.error().message());
   return Index{key[kCatalogPrefixSize - 1], std::string(key.substr(kCatalogPrefixSize)), id,
                std::move(*schema)};
+}
+
+// Works like DecodeDefinition, and adds the previous version if there is one.
+Result<Index> DecodeIndex(types::Records& records, std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(Index index, DecodeDefinition(records, key, value));
+  const std::string previous_key = CatalogKey(kPreviousKind, index.database, index.name);
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool is_rebuilt, records.Get(previous_key, bytes));
+  if (!is_rebuilt) return index;
+  ASSIGN_OR_RETURN(Index previous, DecodeDefinition(records, previous_key, bytes));
+  if (previous.id >= index.id || previous.schema.fields.size() > index.schema.fields.size())
+    return DamagedIndex("the definition");
+  index.previous = std::make_shared<const Index>(std::move(previous));
+  return index;
 }
 
 Result<std::optional<Index>> ReadDefinition(types::Records& records, int database,
@@ -53,7 +87,7 @@ Result<std::optional<Index>> ReadDefinition(types::Records& records, int databas
   std::string value;
   ASSIGN_OR_RETURN(const bool exists, records.Get(key, value));
   if (!exists) return std::optional<Index>();
-  ASSIGN_OR_RETURN(Index index, DecodeDefinition(records, key, value));
+  ASSIGN_OR_RETURN(Index index, DecodeIndex(records, key, value));
   return std::optional(std::move(index));
 }
 
@@ -63,9 +97,17 @@ Status DeletePrefix(types::Records& records, const std::string& prefix) {
 
 }  // namespace
 
+Index Index::ForQueries() && {
+  if (previous == nullptr) return std::move(*this);
+  Index view = *previous;
+  for (std::size_t i = view.schema.fields.size(); i < schema.fields.size(); ++i)
+    view.schema.fields.emplace_back(std::move(schema.fields[i])).is_built = false;
+  return view;
+}
+
 Result<bool> HasIndexCounter(types::Records& records) {
-  ASSIGN_OR_RETURN(const std::uint64_t last, LastIndexId(records));
-  return last != 0;
+  ASSIGN_OR_RETURN(const IndexCounter counter, ReadIndexCounter(records));
+  return counter.last_id != 0;
 }
 
 Result<std::optional<Index>> FindIndex(types::Records& records, int database,
@@ -87,7 +129,7 @@ Result<std::vector<Index>> ListIndexes(types::Records& records, std::optional<in
   if (!database) prefix.pop_back();
   const auto add = [&](const types::Record& record) -> Result<bool> {
     RETURN_IF_ERROR(records.Hold(record.key.size() + kParsedBytesPerByte * record.value.size()));
-    ASSIGN_OR_RETURN(Index index, DecodeDefinition(records, record.key, record.value));
+    ASSIGN_OR_RETURN(Index index, DecodeIndex(records, record.key, record.value));
     indexes.push_back(std::move(index));
     return true;
   };
@@ -110,20 +152,34 @@ Result<std::vector<Alias>> ListAliases(types::Records& records, int database) {
 // The definition comes last, so that it never names an index that lacks its backfill record.
 Result<Index> CreateIndex(types::Records& records, int database, std::string_view name,
                           Schema schema) {
-  ASSIGN_OR_RETURN(const std::uint64_t last_id, LastIndexId(records));
-  Index index{database, std::string(name), last_id + 1, std::move(schema)};
+  ASSIGN_OR_RETURN(const IndexCounter counter, ReadIndexCounter(records));
+  const char tag = schema.format == IndexFormat::kFoldedCase ? counter.tag : kTagOfLaterFormats;
+  Index index{database, std::string(name), counter.last_id + 1, std::move(schema)};
   RETURN_IF_ERROR(records.Put(
-      {types::kLastIndexKey, kLastIndexTag + types::BigEndian(index.id), 0, /*is_metadata=*/true}));
+      {types::kLastIndexKey, tag + types::BigEndian(index.id), 0, /*is_metadata=*/true}));
   RETURN_IF_ERROR(Backfill().Write(records, index.keys));
-  std::string definition;
-  PutVarint64(definition, index.id);
-  for (const std::string& argument : index.schema.arguments)
-    PutLengthPrefixed(definition, argument);
-  RETURN_IF_ERROR(records.Put({CatalogKey(kDefinitionKind, database, name), definition}));
+  RETURN_IF_ERROR(PutDefinition(records, kDefinitionKind, index));
   return index;
 }
 
+Result<Index> RebuildIndex(types::Records& records, const Index& index, Schema schema) {
+  ASSIGN_OR_RETURN(const std::optional<Backfill> backfill, Backfill::Read(records, index.keys));
+  ASSIGN_OR_RETURN(Index rebuilt,
+                   CreateIndex(records, index.database, index.name, std::move(schema)));
+  rebuilt.previous = backfill ? index.previous : std::make_shared<const Index>(index);
+  RETURN_IF_ERROR(backfill ? DeletePrefix(records, index.keys.prefix())
+                           : PutDefinition(records, kPreviousKind, index));
+  return rebuilt;
+}
+
+Status DropPreviousVersion(types::Records& records, const Index& index) {
+  if (index.previous == nullptr) return OkStatus();
+  RETURN_IF_ERROR(records.Delete(CatalogKey(kPreviousKind, index.database, index.name)));
+  return DeletePrefix(records, index.previous->keys.prefix());
+}
+
 Result<Index> ReplaceIndex(types::Records& records, const Index& index, Schema schema) {
+  RETURN_IF_ERROR(DropPreviousVersion(records, index));
   ASSIGN_OR_RETURN(Index replacement,
                    CreateIndex(records, index.database, index.name, std::move(schema)));
   RETURN_IF_ERROR(DeletePrefix(records, index.keys.prefix()));
@@ -132,7 +188,10 @@ Result<Index> ReplaceIndex(types::Records& records, const Index& index, Schema s
 
 Status RestartBackfills(types::Records& records) {
   ASSIGN_OR_RETURN(const std::vector<Index> indexes, ListIndexes(records, std::nullopt));
-  for (const Index& index : indexes) RETURN_IF_ERROR(ReplaceIndex(records, index, index.schema));
+  for (const Index& index : indexes) {
+    ASSIGN_OR_RETURN(Schema schema, index.schema.InLatestFormat());
+    RETURN_IF_ERROR(ReplaceIndex(records, index, std::move(schema)));
+  }
   return OkStatus();
 }
 
@@ -142,13 +201,14 @@ Status DropIndex(types::Records& records, const Index& index) {
     if (alias.index == index.name)
       RETURN_IF_ERROR(DeleteAlias(records, index.database, alias.name));
   }
+  RETURN_IF_ERROR(DropPreviousVersion(records, index));
   RETURN_IF_ERROR(records.Delete(CatalogKey(kDefinitionKind, index.database, index.name)));
   return DeletePrefix(records, index.keys.prefix());
 }
 
 Status DropIndexes(types::Records& records, int database) {
-  RETURN_IF_ERROR(DeletePrefix(records, CatalogKey(kAliasKind, database)));
-  RETURN_IF_ERROR(DeletePrefix(records, CatalogKey(kDefinitionKind, database)));
+  for (const char kind : {kAliasKind, kDefinitionKind, kPreviousKind})
+    RETURN_IF_ERROR(DeletePrefix(records, CatalogKey(kind, database)));
   return DeletePrefix(records, IndexKeys::PrefixOf(database));
 }
 

@@ -51,6 +51,10 @@ std::string NumberTerm(double number) {
   return term;
 }
 
+std::string PlaceTerm(std::uint64_t code) {
+  return PlainTerm(TermKind::kPlace) + types::BigEndian(code);
+}
+
 std::string EndOfPrefix(std::string prefix) {
   while (prefix.ends_with('\xff')) prefix.pop_back();
   if (!prefix.empty())

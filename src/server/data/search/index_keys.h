@@ -5,6 +5,7 @@
 //   (nothing)                             the latest index ID; a marked put (catalog.h)
 //   a db alias                            the name of an index
 //   d db name                             the definition (catalog.h)
+//   p db name                             the definition of the previous version, during a rebuild
 //   i db id, followed by:
 //     b, c, f                             the backfill, counters and failures (index_state.h)
 //     e key                               the entry list of a document (write/entry_list.h)
@@ -31,6 +32,7 @@ namespace beachdb::search {
 using DocumentId = std::uint64_t;
 
 enum class TermKind : char {
+  kPlace = 'g',    // the square of the map in which a value of a GEO field lies
   kMissing = 'm',  // The document lacks a field with INDEXMISSING.
   kNumber = 'n',
   kStem = 's',    // the stem of a word, if it differs from the word
@@ -48,6 +50,8 @@ std::string WordTerm(TermKind kind, std::string_view word);
 std::string WordTermPrefix(TermKind kind, std::string_view prefix);
 // Returns the term of a number. These terms sort like their numbers. REQUIRES: it is not NaN.
 std::string NumberTerm(double number);
+// Returns the term of a square of the map, which has this code (types/geo/geohash.h).
+std::string PlaceTerm(std::uint64_t code);
 // Returns the only term of kMissing or kVector.
 inline std::string PlainTerm(TermKind kind) { return {static_cast<char>(kind)}; }
 

@@ -40,7 +40,8 @@ class SchemaParser {
  public:
   explicit SchemaParser(std::span<const std::string_view> arguments) : rest_(arguments) {}
 
-  Result<Schema> Parse() && {
+  Result<Schema> Parse(IndexFormat format) && {
+    schema_.format = format;
     schema_.arguments.assign(rest_.begin(), rest_.end());
     while (!Take("schema")) RETURN_IF_ERROR(ParseIndexOption());
     if (schema_.prefixes.empty()) schema_.prefixes.emplace_back();
@@ -108,9 +109,10 @@ class SchemaParser {
       schema_.prefixes.assign(prefixes.begin(), prefixes.end());
     } else if (Take("stopwords")) {
       ASSIGN_OR_RETURN(const auto words, ListOf("STOPWORDS"));
-      std::vector<std::string>& folded = schema_.stop_words.emplace();
-      for (const std::string_view word : words) folded.push_back(FoldCase(word));
-      std::ranges::sort(folded);
+      std::vector<std::string>& stored = schema_.stop_words.emplace();
+      for (const std::string_view word : words)
+        stored.push_back(StoredCase(schema_.format, LowerCase(word)));
+      std::ranges::sort(stored);
     } else if (Take("language")) {
       ASSIGN_OR_RETURN(const std::string_view language, ValueOf("LANGUAGE"));
       schema_.language = protocol::Lower(language);
@@ -249,14 +251,33 @@ std::string_view NameOf(ElementType type) {
 
 std::string_view NameOf(Metric metric) { return kMetricNames[static_cast<std::size_t>(metric)]; }
 
-Result<Schema> Schema::Parse(std::span<const std::string_view> arguments) {
+Status Field::RequireBuilt() const {
+  if (is_built) return OkStatus();
+  return Error(Code::kBusy, fmt::format("TRYAGAIN the field `{}` is still being indexed; FT.INFO "
+                                        "shows the progress",
+                                        EscapeBytes(name)));
+}
+
+Result<Schema> Schema::Parse(std::span<const std::string_view> arguments, IndexFormat format) {
   std::size_t bytes = 0;
   for (const std::string_view argument : arguments) bytes += argument.size() + 1;
   if (bytes > kBytesMax) {
     return InvalidSchema(fmt::format("the definition of an index may have {}: use several indexes",
                                      FormatBytes(kBytesMax)));
   }
-  return SchemaParser(arguments).Parse();
+  return SchemaParser(arguments).Parse(format);
+}
+
+Result<Schema> Schema::InLatestFormat() const {
+  return Parse(std::vector<std::string_view>(arguments.begin(), arguments.end()));
+}
+
+bool Schema::IsOutdated() const {
+  const auto has_changed = [](const Field& field) {
+    return field.is_indexed && (field.type == FieldType::kText || field.type == FieldType::kGeo ||
+                                (field.type == FieldType::kTag && !field.is_case_sensitive));
+  };
+  return format < IndexFormat::kLowerCase && std::ranges::any_of(fields, has_changed);
 }
 
 bool Schema::Covers(std::string_view key) const {

@@ -74,7 +74,7 @@ TEST(SchemaTest, DisjointPrefixesCoverEachKeyOnce) {
 
 TEST(AnalyzerTest, PunctuationSeparatesWordsUnlessItIsEscaped) {
   EXPECT_THAT(WordsOf("", "The Conch-shell of users\\.42,snake_case\nÄRGER Straße \xff"),
-              ElementsAre("conch", "shell", "users.42", "snake_case", "ärger", "strasse", "\xff"));
+              ElementsAre("conch", "shell", "users.42", "snake_case", "ärger", "straße", "\xff"));
   EXPECT_THAT(WordsOf("STOPWORDS 1 CONCH", "the conch"), ElementsAre("the"));
 }
 

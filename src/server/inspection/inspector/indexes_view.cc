@@ -125,7 +125,8 @@ Status IndexReport::AddDatabase(int database, std::string_view first, JsonPage& 
 
 Result<std::string> IndexReport::IndexJson(const search::Index& index,
                                            const std::vector<search::Alias>& aliases) {
-  ASSIGN_OR_RETURN(const search::Counters counters, search::Counters::Read(records_, index.keys));
+  ASSIGN_OR_RETURN(const search::Counters counters,
+                   search::Counters::Read(records_, index.serving().keys));
   ASSIGN_OR_RETURN(const search::Failures failures, search::Failures::Read(records_, index.keys));
   ASSIGN_OR_RETURN(const std::string backfill, BackfillJson(index));
   ASSIGN_OR_RETURN(

@@ -64,6 +64,8 @@ Result<std::string> DescribeTerm(std::string_view term, std::string_view value) 
       return std::string("a missing value");
     case search::TermKind::kNumber:
       return std::string("a number");
+    case search::TermKind::kPlace:
+      return std::string("a place");
     case search::TermKind::kVector:
       return std::string("the vector codes");
     case search::TermKind::kStem:
@@ -125,6 +127,8 @@ Result<std::string> DescribeIndexRecord(const types::Record& record) {
                        database);
   if (rest.front() == 'd')
     return fmt::format("the definition of the index '{}' in database {}", name, database);
+  if (rest.front() == 'p')
+    return fmt::format("the previous definition of the index '{}' in database {}", name, database);
   if (rest.front() != 'i' || name.size() <= sizeof(std::uint64_t))
     return search::DamagedIndex("a key");
   const std::uint64_t id = types::ReadBigEndian(name);

@@ -86,8 +86,10 @@ Result<std::uint64_t> CacheReader::MeasureIndexRecords(std::string_view key) {
   for (const search::Index& index : scope_.indexes) {
     if (!IndexCovers(index, key)) continue;
     cost_ += 2 * kLookupCost;
-    ASSIGN_OR_RETURN(const std::uint64_t in_index,
-                     search::EstimateIndexedSize(records_, index.keys, service::ClientKey(key)));
+    // A rebuild must not evict documents, so only one version counts.
+    ASSIGN_OR_RETURN(
+        const std::uint64_t in_index,
+        search::EstimateIndexedSize(records_, index.serving().keys, service::ClientKey(key)));
     bytes += in_index;
   }
   return bytes;

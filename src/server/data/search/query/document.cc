@@ -92,10 +92,11 @@ Result<Source*> Document::Open() {
 
 Result<Scalar> Document::FirstValue(FieldNumber field) {
   if (context_.HasExpired(id_, field)) return Scalar();
+  const Field& definition = context_.schema().fields[field];
+  if (!definition.is_built) return FirstValueInDocument(definition);
   ASSIGN_OR_RETURN(const Row its_row, row());
   const std::optional<RowValue> value = its_row.Find(field);
   if (!value) return Scalar();
-  const Field& definition = context_.schema().fields[field];
   if (definition.type == FieldType::kNumeric)
     return value->number_count() > 0 ? Scalar(value->number(0)) : Scalar();
   if (definition.type == FieldType::kGeo) {
@@ -103,9 +104,33 @@ Result<Scalar> Document::FirstValue(FieldNumber field) {
     return Scalar(fmt::format("{},{}", value->number(0), value->number(1)));
   }
   if (const std::optional<std::string_view> text = value->text()) return Scalar(std::string(*text));
+  return FirstValueInDocument(definition);
+}
+
+Result<Scalar> Document::FirstValueInDocument(const Field& field) {
   ASSIGN_OR_RETURN(Source* const source, Open());
-  ASSIGN_OR_RETURN(FieldValues values, source->ValuesOf(definition));
-  return values.strings.empty() ? Scalar() : Scalar(std::move(values.strings.front()));
+  Result<FieldValues> values = source->ValuesOf(field);
+  // The document stays in the index until a field for which it is unsuitable has been built.
+  if (!values.ok() && !field.is_built && values.error().code() == Code::kInvalidArgument)
+    return Scalar();
+  if (!values.ok()) return values.error();
+  if (!values->strings.empty()) return Scalar(std::move(values->strings.front()));
+  const std::vector<double>& numbers = values->numbers;
+  if (numbers.empty()) return Scalar();
+  return field.type == FieldType::kGeo ? Scalar(fmt::format("{},{}", numbers[0], numbers[1]))
+                                       : Scalar(numbers[0]);
+}
+
+Result<std::vector<std::string>> Document::Strings(FieldNumber field) {
+  if (context_.schema().is_on_json) {
+    ASSIGN_OR_RETURN(Source* const source, Open());
+    ASSIGN_OR_RETURN(FieldValues values, source->ValuesOf(context_.schema().fields[field]));
+    return std::move(values.strings);
+  }
+  std::vector<std::string> strings;
+  ASSIGN_OR_RETURN(Scalar only, FirstValue(field));
+  if (auto* const text = std::get_if<std::string>(&only)) strings.push_back(std::move(*text));
+  return strings;
 }
 
 Result<Scalar> Document::SortValue(FieldNumber field) {

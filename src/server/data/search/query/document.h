@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "beachdb/result.h"
 #include "json/path.h"
@@ -60,6 +61,8 @@ class Document {
   // Returns the first value of a field as the document has it: a number for NUMERIC, and otherwise
   // a string. REQUIRES: the field is no VECTOR.
   Result<Scalar> FirstValue(FieldNumber field);
+  // Returns all values of a TAG or TEXT field, before they are split.
+  Result<std::vector<std::string>> Strings(FieldNumber field);
   // Works like FirstValue, but folds the case if the field sorts without it.
   Result<Scalar> SortValue(FieldNumber field);
   // Returns the value, or the first one that a path selects, or nullopt if there is none.
@@ -76,6 +79,7 @@ class Document {
   // Drops everything that belongs to the present slice.
   void Forget();
   Result<Source*> Open();
+  Result<Scalar> FirstValueInDocument(const Field& field);
   Result<std::optional<Loaded>> LoadFromJson(Source& source, const json::Path& path);
 
   QueryContext& context_;

@@ -120,7 +120,7 @@ Result<std::string> TakeTagValue(QueryText& text) {
 Result<Clause> ParseOneTag(QueryText& text, FieldNumber number) {
   const Field& field = text.schema().fields[number];
   const auto fold = [&](const std::string& tag) {
-    return field.is_case_sensitive ? tag : FoldCase(tag);
+    return field.is_case_sensitive ? tag : LowerCase(tag);
   };
   RETURN_IF_ERROR(text.CountTag());
   const bool has_any_start = text.Take("*");
@@ -249,7 +249,7 @@ Result<Clause> TakeGeoFilter(Words& rest, const Schema& schema) {
 }
 
 Status RequireFieldType(const Field& field, FieldType type) {
-  if (field.type == type) return OkStatus();
+  if (field.type == type) return field.RequireBuilt();
   return InvalidQuery(fmt::format("Syntax error: expected a {} field, but `{}` is a {} field",
                                   NameOf(type), EscapeBytes(field.name), NameOf(field.type)));
 }

@@ -71,8 +71,15 @@ Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Missing& mis
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Pattern& pattern,
                                Demand demand);
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Range& range, Demand demand);
-Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Radius& radius, Demand demand);
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Keys& keys, Demand demand);
+// Returns the matcher of a radius (places.cc).
+Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Radius& radius, Demand demand);
+// These functions replace MatchClause in an index with IndexFormat::kFoldedCase (folded_case.cc).
+Result<MatcherPtr> MatchInFoldedIndex(QueryContext& context, const clause::Word& word,
+                                      Demand demand);
+Result<MatcherPtr> MatchInFoldedIndex(QueryContext& context, const clause::Tag& tag, Demand demand);
+Result<MatcherPtr> MatchInFoldedIndex(QueryContext& context, const clause::Pattern& pattern,
+                                      Demand demand);
 // Returns the matcher of VECTOR_RANGE (nearest.cc).
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::VectorRange& range,
                                Demand demand);

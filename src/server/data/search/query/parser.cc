@@ -77,8 +77,10 @@ class QueryParser {
     if (options_.in_fields.size() > Schema::kFieldsMax)
       return InvalidQuery(fmt::format("INFIELDS may name at most {} fields", Schema::kFieldsMax));
     for (const std::string_view name : options_.in_fields) {
-      if (!schema_.FindField(name))
+      const std::optional<FieldNumber> field = schema_.FindField(name);
+      if (!field)
         return InvalidQuery(fmt::format("Unknown field `{}` in INFIELDS", EscapeBytes(name)));
+      RETURN_IF_ERROR(schema_.fields[*field].RequireBuilt());
     }
     for (std::size_t i = 0; i < schema_.fields.size(); ++i) {
       if (schema_.fields[i].type == FieldType::kText && IsSearched(schema_.fields[i]))
@@ -88,7 +90,8 @@ class QueryParser {
   }
   bool IsSearched(const Field& field) const {
     const Words only = options_.in_fields;
-    return field.is_indexed && (only.empty() || std::ranges::find(only, field.name) != only.end());
+    return field.is_indexed && field.is_built &&
+           (only.empty() || std::ranges::find(only, field.name) != only.end());
   }
 
   Result<Parsed> ParseExpression() { return is_dialect_1() ? ParseAll(")=") : ParseAny(); }
@@ -223,7 +226,7 @@ class QueryParser {
   Result<Parsed> ParseTerm() {
     if (!is_dialect_1() && text_.rest().starts_with("w'")) {
       ASSIGN_OR_RETURN(const std::string glob, TakeWildcard(text_));
-      return PatternOf(clause::Glob{FoldCase(glob)});
+      return PatternOf(clause::Glob{LowerCase(glob)});
     }
     const bool has_any_start = text_.Take("*");
     if (!AtLiteral()) {
@@ -250,9 +253,9 @@ class QueryParser {
 
   // Takes a word or a parameter, and returns it in the form in which the index stores words.
   Result<std::string> TakeLiteral() {
-    if (!text_.rest().starts_with('$')) return FoldCase(text_.TakeWordOrNumber());
+    if (!text_.rest().starts_with('$')) return LowerCase(text_.TakeWordOrNumber());
     ASSIGN_OR_RETURN(const std::string word, text_.TakeLiteralParameter());
-    return FoldCase(word);
+    return LowerCase(word);
   }
 
   // Parses a word between as many percent signs as it may have edits.

@@ -32,10 +32,10 @@ Reach ReachOf(const Clause& clause) {
     for (const Clause& child : any->children) worst = std::max(worst, ReachOf(child));
     return worst;
   }
-  if (IsClause<clause::Everything, clause::Not, clause::Optional, clause::Radius>(clause))
-    return Reach::kOnlyTests;
+  if (IsClause<clause::Everything, clause::Not, clause::Optional>(clause)) return Reach::kOnlyTests;
   if (IsClause<clause::VectorRange>(clause)) return Reach::kCodes;
-  return IsClause<clause::Range, clause::Pattern>(clause) ? Reach::kCollects : Reach::kLists;
+  return IsClause<clause::Range, clause::Radius, clause::Pattern>(clause) ? Reach::kCollects
+                                                                          : Reach::kLists;
 }
 
 // Returns whether each match of the clause has words, so that SLOP and INORDER concern it.
@@ -110,6 +110,10 @@ Result<MatcherPtr> PlanClause(QueryContext& context, const Clause& clause, Deman
       ASSIGN_OR_RETURN(MatcherPtr child, PlanClause(context, kind.children[0], demand));
       return MatchOptionally(std::move(child));
     } else {
+      if constexpr (requires { MatchInFoldedIndex(context, kind, demand); }) {
+        if (context.schema().format == IndexFormat::kFoldedCase)
+          return MatchInFoldedIndex(context, kind, demand);
+      }
       return MatchClause(context, kind, demand);
     }
   };

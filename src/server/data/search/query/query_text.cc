@@ -158,7 +158,10 @@ Result<FieldNumber> QueryText::TakeField() {
     name = TakeWord();
   }
   if (name.empty()) return SyntaxError("expected the name of a field");
-  if (const std::optional<FieldNumber> field = schema_.FindField(name)) return *field;
+  if (const std::optional<FieldNumber> field = schema_.FindField(name)) {
+    RETURN_IF_ERROR(schema_.fields[*field].RequireBuilt());
+    return *field;
+  }
   return InvalidQuery(fmt::format("Unknown field at offset {} near {}: FT.INFO lists the fields",
                                   at, EscapeBytes(name)));
 }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/try.h"
-#include "search/geo_point.h"
 #include "search/query/collector.h"
 #include "search/write/entry_list.h"
 
@@ -60,27 +59,6 @@ class RangeMatcher final : public CollectingMatcher {
   const std::string end_;
 };
 
-class RadiusMatcher final : public Matcher {
- public:
-  RadiusMatcher(QueryContext& context, Account& account, const clause::Radius& radius)
-      : context_(context), account_(account), radius_(radius) {}
-
-  Result<DocumentId> Advance(DocumentId target) override {
-    ASSIGN_OR_RETURN(const auto value, NumbersInRow(context_, account_, target, radius_.field));
-    const GeoPoint center{radius_.longitude, radius_.latitude};
-    for (std::size_t i = 0; value && i + 1 < value->number_count(); i += 2) {
-      if (center.MetersTo({value->number(i), value->number(i + 1)}) <= radius_.meters)
-        return target;
-    }
-    return target + 1;
-  }
-
- private:
-  QueryContext& context_;
-  Account& account_;
-  const clause::Radius radius_;
-};
-
 class KeysMatcher final : public Matcher {
  public:
   KeysMatcher(QueryContext& context, Account& account, Words keys)
@@ -117,13 +95,6 @@ Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Range& range
                   demand.is_narrowed ? "tests rows, until it has collected the range at equal cost"
                                      : "collects the postings of the range");
   return MatcherPtr(std::make_unique<RangeMatcher>(context, account, range, demand));
-}
-
-Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Radius& radius,
-                               Demand /*demand*/) {
-  Account& account = OpenAccount(context, "GEO", {&radius.field, 1}, {},
-                                 "tests the row of each document that the other clauses leave");
-  return MatcherPtr(std::make_unique<RadiusMatcher>(context, account, radius));
 }
 
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Keys& keys, Demand /*demand*/) {

@@ -11,12 +11,11 @@
 #include "base/try.h"
 #include "search/row.h"
 #include "search/vector/codes.h"
+#include "types/geo/geohash.h"
 
 namespace beachdb::search {
 namespace {
 
-// Phrases must not match across the values of a JSON array.
-constexpr std::uint32_t kPositionsBetweenValues = 100;
 constexpr std::uint64_t kSplittingWorkPerByte = 24, kTermWork = 768;
 constexpr std::size_t kBytesPerTerm = 128;
 
@@ -47,24 +46,24 @@ std::optional<std::string> RowValueOf(const Field& field, const FieldValues& val
   return is_held ? RowValue::EncodeText(values.strings.front()) : std::string();
 }
 
-std::string_view WithoutOuterSpaces(std::string_view tag) {
-  constexpr std::string_view kSpaces = " \t\n\v\f\r";
-  tag.remove_prefix(std::min(tag.find_first_not_of(kSpaces), tag.size()));
-  return tag.substr(0, tag.find_last_not_of(kSpaces) + 1);
-}
-
-Error TooManyPostings() {
-  return {Code::kInvalidArgument,
-          fmt::format("the document has more than {} distinct words, stems, tags and numbers: "
-                      "split it, or index fewer fields",
-                      kPostingsPerDocumentMax)};
-}
-
 }  // namespace
+
+Error Describer::TooLarge(std::string why) {
+  has_met_limit_ = true;
+  return {Code::kInvalidArgument, std::move(why)};
+}
+
+Error Describer::TooManyPostings() {
+  return TooLarge(fmt::format(
+      "the document has more than {} distinct words, stems, tags, numbers and places: split it, "
+      "or index fewer fields",
+      kPostingsPerDocumentMax));
+}
 
 Result<Description> Describer::Describe(std::string_view key, Source& source,
                                         const EntryList& former) {
   new_postings_ = 0;
+  has_met_limit_ = false;
   Description description;
   description.entries = {former.document, source.expires_at_ms()};
   std::string row_fields;
@@ -75,9 +74,8 @@ Result<Description> Describer::Describe(std::string_view key, Source& source,
     ASSIGN_OR_RETURN(const FieldValues values, source.ValuesOf(field));
     VisitValueBytes(values, [&](std::string_view bytes) { value_bytes += bytes.size(); });
     if (value_bytes > kValueBytesPerDocumentMax) {
-      return Error(Code::kInvalidArgument,
-                   fmt::format("the indexed values of the document exceed {}: split it",
-                               FormatBytes(kValueBytesPerDocumentMax)));
+      return TooLarge(fmt::format("the indexed values of the document exceed {}: split it",
+                                  FormatBytes(kValueBytesPerDocumentMax)));
     }
     if (!values.is_present && !field.indexes_missing) continue;
     RETURN_IF_ERROR(AddField(number, values, former, description));
@@ -113,6 +111,8 @@ Status Describer::AddField(FieldNumber number, const FieldValues& values, const 
   } else if (field.type == FieldType::kNumeric) {
     for (const double value : values.numbers)
       RETURN_IF_ERROR(AddPosting(NumberTerm(value), {}, postings));
+  } else if (field.type == FieldType::kGeo) {
+    RETURN_IF_ERROR(AddPlaces(values, postings));
   } else if (!values.vectors.empty()) {
     constexpr std::uint64_t kEncodingWorkPerDimension = 8;
     RETURN_IF_ERROR(records_.Spend(kEncodingWorkPerDimension * field.vector.dimensions *
@@ -129,20 +129,11 @@ Status Describer::AddTags(const Field& field, const FieldValues& values, Posting
   const auto add = [&](std::string_view tag) -> Status {
     RETURN_IF_ERROR(records_.Spend(kSplittingWorkPerByte * (tag.size() + 1)));
     if (tag.empty() && !field.indexes_empty) return OkStatus();
-    const std::string word = field.is_case_sensitive ? std::string(tag) : FoldCase(tag);
+    const std::string word =
+        field.is_case_sensitive ? std::string(tag) : StoredCase(schema_.format, LowerCase(tag));
     return AddPosting(WordTerm(TermKind::kWord, word), WordPosting::Encode(word, {}), postings);
   };
-  for (const std::string_view text : values.strings) {
-    if (!field.separator) {
-      RETURN_IF_ERROR(add(text));
-      continue;
-    }
-    for (std::size_t begin = 0; begin <= text.size();) {
-      const std::size_t end = std::min(text.find(*field.separator, begin), text.size());
-      RETURN_IF_ERROR(add(WithoutOuterSpaces(text.substr(begin, end - begin))));
-      begin = end + 1;
-    }
-  }
+  for (const std::string_view text : values.strings) RETURN_IF_ERROR(SplitTags(field, text, add));
   return OkStatus();
 }
 
@@ -151,22 +142,19 @@ Result<std::uint64_t> Describer::AddWords(const Field& field, const FieldValues&
   using Positions = std::map<std::string, std::vector<std::uint32_t>>;
   Positions words, stems;
   std::uint64_t count = 0;
-  std::uint32_t position = 0;
-  const auto add = [&](std::string word) -> Status {
+  const auto add = [&](std::string word, std::uint32_t position) -> Status {
     if (words.size() > kPostingsPerDocumentMax) return TooManyPostings();
-    const auto [at, is_new] = words.try_emplace(std::move(word));
+    const auto [at, is_new] = words.try_emplace(StoredCase(schema_.format, std::move(word)));
     // A position is held for the word and for its stem, in vectors that grow by doubling.
     RETURN_IF_ERROR(
         memory_.Hold(4 * sizeof position + (is_new ? kBytesPerTerm + at->first.size() : 0)));
-    at->second.push_back(position++);
+    at->second.push_back(position);
     ++count;
     return OkStatus();
   };
-  for (const std::string& text : values.strings) {
+  for (const std::string& text : values.strings)
     RETURN_IF_ERROR(records_.Spend(kSplittingWorkPerByte * (text.size() + 1)));
-    RETURN_IF_ERROR(text.empty() && field.indexes_empty ? add({}) : analyzer_.Split(text, add));
-    position += kPositionsBetweenValues;
-  }
+  RETURN_IF_ERROR(analyzer_.SplitValues(field, values.strings, add));
   for (const auto& [word, positions] : words) {
     RETURN_IF_ERROR(AddPosting(WordTerm(TermKind::kWord, word),
                                WordPosting::Encode(word, positions), postings));
@@ -182,6 +170,15 @@ Result<std::uint64_t> Describer::AddWords(const Field& field, const FieldValues&
                                WordPosting::Encode(stem, positions), postings));
   }
   return count;
+}
+
+Status Describer::AddPlaces(const FieldValues& values, Postings& postings) {
+  if (schema_.format < IndexFormat::kLowerCase) return OkStatus();
+  for (std::size_t i = 0; i + 1 < values.numbers.size(); i += 2) {
+    const auto square = types::geo::SquareAt({values.numbers[i], values.numbers[i + 1]});
+    RETURN_IF_ERROR(AddPosting(PlaceTerm(types::geo::CodeOf(square)), {}, postings));
+  }
+  return OkStatus();
 }
 
 Status Describer::AddPosting(std::string term, std::string value, Postings& postings) {

@@ -17,7 +17,7 @@
 
 namespace beachdb::search {
 
-// A document beyond one of these limits is not indexed, so that one write stays bounded.
+// No index holds a document beyond one of these limits, so that writing or deleting it is bounded.
 inline constexpr std::size_t kPostingsPerDocumentMax = 100'000;
 inline constexpr std::size_t kValueBytesPerDocumentMax = 16u << 20;
 
@@ -45,13 +45,18 @@ class Describer {
   // Describes the open document of `source`. The result also points into `former`. Returns
   // kInvalidArgument, with the reason, if the document cannot be indexed.
   Result<Description> Describe(std::string_view key, Source& source, const EntryList& former);
+  // Returns whether the latest Describe has failed at a limit, and not at an unsuitable value.
+  bool has_met_limit() const { return has_met_limit_; }
 
  private:
+  Error TooLarge(std::string why);
+  Error TooManyPostings();
   Status AddField(FieldNumber number, const FieldValues& values, const EntryList& former,
                   Description& description);
   Status AddTags(const Field& field, const FieldValues& values, Postings& postings);
   // Returns the number of words.
   Result<std::uint64_t> AddWords(const Field& field, const FieldValues& values, Postings& postings);
+  Status AddPlaces(const FieldValues& values, Postings& postings);
   Status AddPosting(std::string term, std::string value, Postings& postings);
 
   types::Records& records_;
@@ -59,6 +64,7 @@ class Describer {
   DocumentMemory& memory_;
   Analyzer analyzer_;
   std::size_t new_postings_ = 0;  // of the present document
+  bool has_met_limit_ = false;
 };
 
 }  // namespace beachdb::search

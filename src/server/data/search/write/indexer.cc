@@ -37,12 +37,12 @@ Indexer::Indexer(Store& store, const Index& index)
       source_(store, index.schema, Source::ExpiredFields::kShow),
       describer_(records_, index.schema, source_.memory()) {}
 
-Status Indexer::Reindex(std::string_view key) {
+Status Indexer::Reindex(std::string_view key, IfTooLarge if_too_large) {
   const std::string list_key = keys_.EntryList(key);
   ASSIGN_OR_RETURN(const bool was_indexed, records_.Get(list_key, former_bytes_));
   ASSIGN_OR_RETURN(const EntryList former,
                    was_indexed ? EntryList::Decode(former_bytes_) : EntryList());
-  ASSIGN_OR_RETURN(Description description, Describe(key, former));
+  ASSIGN_OR_RETURN(Description description, Describe(key, former, if_too_large));
   EntryList& entries = description.entries;
   const bool is_indexed = !description.row.empty();
   if (!was_indexed && !is_indexed) return OkStatus();
@@ -50,7 +50,9 @@ Status Indexer::Reindex(std::string_view key) {
 
   ASSIGN_OR_RETURN(const Counters before, Counters::Read(records_, keys_));
   Counters counters = before;
-  if (!was_indexed) entries.document = ++counters.last_document;
+  if (!was_indexed) {
+    ASSIGN_OR_RETURN(entries.document, AssignId(key, counters));
+  }
   counters.documents += static_cast<int>(is_indexed) - static_cast<int>(was_indexed);
   counters.words += entries.words() - former.words();
   counters.postings += entries.postings() - former.postings();
@@ -67,18 +69,46 @@ Status Indexer::Reindex(std::string_view key) {
   return records_.Put({list_key, entries.Encode()});
 }
 
-Result<Description> Indexer::Describe(std::string_view key, const EntryList& former) {
+Result<Description> Indexer::Describe(std::string_view key, const EntryList& former,
+                                      IfTooLarge if_too_large) {
   ASSIGN_OR_RETURN(const bool is_document, source_.Open(key));
   if (!is_document) return Description();
   // The terms of the former list are held as views, and again in the new list.
   RETURN_IF_ERROR(source_.memory().Hold(2 * former.postings() * sizeof(std::string_view)));
+  const bool fits = FitsEntryList(keys_, key);
   Result<Description> description =
-      FitsEntryList(keys_, key)
-          ? describer_.Describe(key, source_, former)
-          : Error(Code::kInvalidArgument, "the key is too long for an index: shorten it");
+      fits ? describer_.Describe(key, source_, former)
+           : Error(Code::kInvalidArgument, "the key is too long for an index: shorten it");
   if (description.ok() || description.error().code() != Code::kInvalidArgument) return description;
+  if (if_too_large == IfTooLarge::kFail && (!fits || describer_.has_met_limit())) {
+    return Error(
+        Code::kNotSupported,
+        fmt::format("ERR the search index '{}' cannot hold the key '{}', because {}",
+                    EscapeBytes(index_.name), EscapeBytes(key.substr(0, kFailedKeyBytesMax)),
+                    description.error().message()));
+  }
   RETURN_IF_ERROR(NoteFailure(key, description.error().message()));
   return Description();
+}
+
+// The IDs order the results that tie, so a rebuild keeps them. Until it ends, all new IDs come from
+// the counter of the previous version.
+Result<DocumentId> Indexer::AssignId(std::string_view key, Counters& counters) {
+  if (index_.previous == nullptr) return ++counters.last_document;
+  const IndexKeys& old_keys = index_.previous->keys;
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool is_listed, records_.Get(old_keys.EntryList(key), bytes));
+  DocumentId id = 0;
+  if (is_listed) {
+    ASSIGN_OR_RETURN(const EntryList list, EntryList::Decode(bytes));
+    id = list.document;
+  } else {
+    ASSIGN_OR_RETURN(Counters old_counters, Counters::Read(records_, old_keys));
+    id = ++old_counters.last_document;
+    RETURN_IF_ERROR(old_counters.Write(records_, old_keys));
+  }
+  counters.last_document = std::max(counters.last_document, id);
+  return id;
 }
 
 Status Indexer::NoteFailure(std::string_view key, std::string reason) {

@@ -28,12 +28,15 @@ class Indexer {
   using HasTime = std::function<bool()>;
   using KeyRemover = std::function<Status(std::string_view key)>;
 
+  // Says what Reindex does with a document that exceeds the limits of an index.
+  enum class IfTooLarge : std::uint8_t { kOmit, kFail };
+
   Indexer(Store& store, const Index& index);
 
   // Reads the key's present value, compares it with the entry list, and writes the difference. It
   // is therefore idempotent. A document that cannot be indexed leaves the index, and counts in its
-  // Failures. REQUIRES: the schema covers the key.
-  Status Reindex(std::string_view key);
+  // Failures. REQUIRES: the schema covers the key, and Index::previous is up to date.
+  Status Reindex(std::string_view key, IfTooLarge if_too_large = IfTooLarge::kOmit);
   // Reindexes the indexed keys in [from, to). An empty `to` means that there is no upper bound.
   Status ReindexRange(std::string_view from, std::string_view to);
 
@@ -48,7 +51,9 @@ class Indexer {
 
  private:
   // Returns an empty description if the key does not belong in the index.
-  Result<Description> Describe(std::string_view key, const EntryList& former);
+  Result<Description> Describe(std::string_view key, const EntryList& former,
+                               IfTooLarge if_too_large);
+  Result<DocumentId> AssignId(std::string_view key, Counters& counters);
   Status NoteFailure(std::string_view key, std::string reason);
   Status WritePostings(const EntryList& former, const Description& description);
   Status WriteDueRecords(const EntryList& former, const EntryList& entries, Counters& counters);

@@ -272,7 +272,8 @@ Status Sweep(Call& call) {
   if (call.IsSubcommand("indexed", 0, 0)) return FinishExpiryIndex(call);
   if (call.IsSubcommand("unindex", 0, 0)) return DropExpiryIndex(call);
   if (call.IsSubcommand("evict", 1, 1)) return EvictVictims(call);
-  if (call.IsSubcommand("backfill", 1, 1) || call.IsSubcommand("due", 1, 1))
+  if (call.IsSubcommand("backfill", 1, 1) || call.IsSubcommand("due", 1, 1) ||
+      call.IsSubcommand("upgrade", 1, 1))
     return indexes::RunUpkeepStep(call);
   if (call.IsSubcommand("purge", 2, SIZE_MAX)) return PurgeStep(call);
   if (call.IsSubcommand("index", 1, kKeysPerSweep)) {
@@ -310,7 +311,8 @@ std::span<const CommandRow> SweepCommands() {
         .flags = kNoTouch | kAdmin | kNotInScripts},
        {.syntax =
             "BACKFILL id|BODIES first-id [end-id]|CLEANUP unix-ms id|DUE id|EVICT ticket|EXPIRED "
-            "unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|ROUND|WAITERS|PURGE from to [key ...]",
+            "unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|UPGRADE id|ROUND|WAITERS|PURGE from to "
+            "[key ...]",
         .summary = "Deletes unreachable collection bodies, the records of removed elements, "
                    "indexed keys that have expired, evicted keys, and the keys of other shards, "
                    "and fills search indexes. The server runs it by itself.",

@@ -38,9 +38,13 @@ Result<std::optional<OpenedQuery>> OpenQuery(Call& call, const QueryRequest& req
   if (!index) return std::optional<OpenedQuery>();
   RETURN_IF_ERROR(
       call.Spend(kParseWorkPerByte * std::min(request.text.size(), search::kQueryBytesMax)));
-  ASSIGN_OR_RETURN(search::Query query, search::Query::Parse(request.text, index->schema, options));
+  Result<search::Query> query = search::Query::Parse(request.text, index->schema, options);
+  if (!query.ok()) {
+    RETURN_IF_ERROR(AwaitUnbuiltField(call, query.error()));
+    return std::optional<OpenedQuery>();
+  }
   return std::optional(
-      OpenedQuery{std::move(*index), std::move(query), options.timeout_ms, request.is_profiled});
+      OpenedQuery{std::move(*index), std::move(*query), options.timeout_ms, request.is_profiled});
 }
 
 // Unlike Call::ShouldYield, a slice also ends if no other client waits. The task then checks its

@@ -12,6 +12,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/search/open_index.h"
 #include "search/query/document.h"
 #include "search/query/field_clauses.h"
 #include "search/query/highlighter.h"
@@ -191,7 +192,10 @@ Result<std::optional<OpenedSearch>> OpenSearch(Call& call, const QueryRequest& r
   output.order.count = arguments.count == 0 ? 0 : output.offset + arguments.count;
   ASSIGN_OR_RETURN(std::optional<OpenedQuery> opened, OpenQuery(call, request, arguments.shared));
   if (!opened) return std::optional<OpenedSearch>();
-  RETURN_IF_ERROR(ResolveSearch(arguments, *opened));
+  if (const Status resolved = ResolveSearch(arguments, *opened); !resolved.ok()) {
+    RETURN_IF_ERROR(AwaitUnbuiltField(call, resolved.error()));
+    return std::optional<OpenedSearch>();
+  }
   return std::optional(OpenedSearch{std::move(*opened), std::move(output)});
 }
 

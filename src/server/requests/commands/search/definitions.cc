@@ -1,4 +1,5 @@
 // The commands that create, change and drop indexes and their aliases.
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "base/try.h"
 #include "commands/search/index_commands.h"
 #include "commands/search/open_index.h"
+#include "json/path.h"
 #include "service/errors.h"
 #include "service/search/index_updates.h"
 #include "service/search/stores.h"
@@ -43,12 +45,25 @@ Status CheckTotals(const IndexCache& cache) {
       search::kIndexesMax, search::kPrefixesMax, FormatBytes(search::kDefinitionBytesMax)));
 }
 
+// In the legacy syntax, `$name` selects a member whose name begins with a dollar sign, but it is
+// nearly always a misspelt `$.name`. Schema::Parse accepts it, because stored indexes may have it.
+Status CheckPaths(std::span<const search::Field> fields) {
+  for (const search::Field& field : fields) {
+    if (field.path == nullptr || !field.path->is_legacy || !field.identifier.starts_with('$'))
+      continue;
+    return InvalidArgument(
+        fmt::format("the path `{0}` lacks the dot after `$`: write $.{1}, or $['{0}'] for a member "
+                    "of that name",
+                    EscapeBytes(field.identifier), EscapeBytes(field.identifier.substr(1))));
+  }
+  return OkStatus();
+}
+
 // Runs the first step of the backfill, which completes the index of a small database at once.
 Status BeginBackfill(Call& call, const search::Index& index) {
   RETURN_IF_ERROR(CacheIndex(call, index));
   RETURN_IF_ERROR(CheckTotals(*call.shard().indexes));
-  CallStore store(call, index.database);
-  RETURN_IF_ERROR(search::Indexer(store, index).ContinueBackfill(StepOf(call, kSliceWork)));
+  RETURN_IF_ERROR(ContinueBuild(call, index, StepOf(call, kSliceWork)));
   return call.ReplyOk();
 }
 
@@ -72,61 +87,103 @@ Result<bool> DeleteSomeDocuments(Call& call, const search::Index& index, search:
   return search::Indexer(store, index).RemoveDocuments(last, remove, StepOfDrop(call));
 }
 
-// Makes the command run again after `pause_ms`.
-Status RunAgain(Call& call, std::string memo, std::uint64_t pause_ms) {
-  return call.Block({.memo = std::move(memo),
-                     .retry_at_ms = static_cast<std::uint64_t>(call.now_ms()) + pause_ms});
+// FT.DROPINDEX DD keeps this state between its steps, as numbers of eight bytes in its memo.
+struct DropState {
+  static DropState Decode(std::string_view memo) {
+    DropState state;
+    for (std::uint64_t* const number :
+         {&state.index, &state.last, &state.progress, &state.since_ms, &state.steps}) {
+      if (memo.size() < sizeof *number) break;
+      *number = types::ReadBigEndian(memo);
+      memo.remove_prefix(sizeof *number);
+    }
+    return state;
+  }
+  std::string Encode() const {
+    std::string memo;
+    for (const std::uint64_t number : {index, last, progress, since_ms, steps})
+      types::AppendBigEndian(memo, number);
+    return memo;
+  }
+
+  // The name or alias may pass to another index, so the state has the ID.
+  std::uint64_t index = 0;
+  // This is the last document, so that later ones cannot keep the command running. It is 0 until
+  // the index is complete.
+  search::DocumentId last = 0;
+  std::uint64_t progress = 0;  // of the backfill, and then of the deletion
+  std::uint64_t since_ms = 0;  // when the command first saw that progress
+  std::uint64_t steps = 0;     // that have begun with that progress
+};
+
+constexpr std::uint64_t kStallSeconds = 10;
+
+// Notes the progress, and returns for how many seconds it has not changed.
+std::uint64_t SecondsWithoutProgress(const Call& call, std::uint64_t progress, DropState& state) {
+  const auto now_ms = static_cast<std::uint64_t>(call.now_ms());
+  if (std::exchange(state.progress, progress) != progress || state.since_ms == 0) {
+    state.since_ms = now_ms;
+    state.steps = 0;
+  }
+  ++state.steps;
+  return (now_ms - std::min(now_ms, state.since_ms)) / 1000;
 }
 
-// Waits for as long as the backfill advances. The memo holds the index's ID, the backfill's
-// progress, and the time at which the command first saw that progress.
-Status AwaitBackfill(Call& call, const search::Index& index, const search::Backfill& backfill) {
-  constexpr std::uint64_t kPauseMs = 20, kStallSeconds = 10;
-  const auto now_ms = static_cast<std::uint64_t>(call.now_ms());
-  const std::string progress = types::BigEndian(index.id) + types::BigEndian(backfill.keys_seen);
-  const std::string_view memo = call.wait_memo();
-  const std::uint64_t since_ms = memo.size() > progress.size() && memo.starts_with(progress)
-                                     ? types::ReadBigEndian(memo.substr(progress.size()))
-                                     : now_ms;
-  if (now_ms < since_ms + kStallSeconds * 1000)
-    return RunAgain(call, progress + types::BigEndian(since_ms), kPauseMs);
+// Makes the command run again after `pause_ms`, and returns false.
+Result<bool> RunAgain(Call& call, const DropState& state, std::uint64_t pause_ms) {
+  RETURN_IF_ERROR(
+      call.Block({.memo = state.Encode(),
+                  .retry_at_ms = static_cast<std::uint64_t>(call.now_ms()) + pause_ms}));
+  return false;
+}
+
+// Waits for as long as the backfill advances.
+Result<bool> AwaitBackfill(Call& call, const search::Index& index, const search::Backfill& backfill,
+                           DropState state) {
+  if (SecondsWithoutProgress(call, backfill.keys_seen, state) < kStallSeconds)
+    return RunAgain(call, state, /*pause_ms=*/20);
   return InvalidArgument(fmt::format(
       "DD needs the complete index, but the building of {} has not advanced for {} seconds: free "
       "disk space, shrink the document that the server's log names, or omit DD",
       EscapeBytes(index.name), kStallSeconds));
 }
 
+// If the disk refuses the writes of a step, the sequencer discards them and lets the command wait
+// on. The command therefore learns of the refusal only by its lack of progress.
+Status CheckDeletionAdvances(const Call& call, const search::Counters& counters, DropState& state) {
+  constexpr std::uint64_t kLostStepsMax = 32;  // A step is also undone if it must await the disk.
+  const std::uint64_t seconds = SecondsWithoutProgress(call, counters.first_document, state);
+  const bool is_refused = state.steps > kLostStepsMax && !call.shard().health.writes_work();
+  if (!is_refused && seconds < kStallSeconds) return OkStatus();
+  return Error(Code::kNoSpace,
+               "DD has stopped, because the disk refuses its deletions; the index and its "
+               "remaining documents are intact, so free disk space and repeat the command");
+}
+
 // Runs one step of the option DD. Returns true if the documents are gone, and otherwise makes the
 // command run again. The index stays valid in between, so an interrupted command can be repeated.
-// The memo names the index, because its name or alias may pass to another one. Once the index is
-// complete, it also names the last document, so that later ones cannot keep the command running.
-Result<bool> DeleteDocuments(Call& call, const search::Index& index) {
-  const std::string id = types::BigEndian(index.id);
-  std::string memo(call.wait_memo().empty() ? id : call.wait_memo());
-  if (!memo.starts_with(id)) {
+Result<bool> DeleteDocuments(Call& call, const search::Index& latest) {
+  DropState state = DropState::Decode(call.wait_memo());
+  // A rebuild keeps the IDs of the documents, so it may begin or end meanwhile.
+  const search::Index& index = latest.serving();
+  if (state.index != 0 && state.index != latest.id && state.index != index.id) {
     return InvalidArgument(
         fmt::format("the index {} was altered or replaced while this command ran: check it before "
                     "you drop it again",
                     EscapeBytes(call.args[1])));
   }
-  if (!call.may_block()) {
-    CallStore store(call, index.database);
-    RETURN_IF_ERROR(search::Indexer(store, index).ContinueBackfill(StepOfDrop(call)));
-  }
+  state.index = latest.id;
+  if (!call.may_block()) RETURN_IF_ERROR(ContinueBuild(call, index, StepOfDrop(call)));
   ASSIGN_OR_RETURN(const std::optional<search::Backfill> backfill,
                    search::Backfill::Read(call.records(), index.keys));
-  if (backfill) {
-    RETURN_IF_ERROR(AwaitBackfill(call, index, *backfill));
-    return false;
-  }
+  if (backfill) return AwaitBackfill(call, index, *backfill, state);
   ASSIGN_OR_RETURN(const search::Counters counters,
                    search::Counters::Read(call.records(), index.keys));
-  if (memo.size() != 2 * id.size()) memo = id + types::BigEndian(counters.last_document);
-  const search::DocumentId last =
-      std::min(types::ReadBigEndian(memo.substr(id.size())), counters.last_document);
-  ASSIGN_OR_RETURN(const bool is_done, DeleteSomeDocuments(call, index, last));
-  if (!is_done) RETURN_IF_ERROR(RunAgain(call, std::move(memo), /*pause_ms=*/1));
-  return is_done;
+  if (state.last == 0) state = {latest.id, counters.last_document};
+  RETURN_IF_ERROR(CheckDeletionAdvances(call, counters, state));
+  ASSIGN_OR_RETURN(const bool is_done,
+                   DeleteSomeDocuments(call, index, std::min(state.last, counters.last_document)));
+  return is_done ? true : RunAgain(call, state, /*pause_ms=*/1);
 }
 
 // Returns the index that the alias in argument 1 names, or nullopt if there is no such alias.
@@ -159,7 +216,9 @@ Status PutAlias(Call& call, bool is_new) {
 Status Create(Call& call) {
   const int database = call.command.database;
   RETURN_IF_ERROR(CheckNameSize(call.args[1]));
-  ASSIGN_OR_RETURN(search::Schema schema, search::Schema::Parse(call.args.subspan(2)));
+  ASSIGN_OR_RETURN(search::Schema schema,
+                   search::Schema::Parse(call.args.subspan(2), UsableIndexFormat(call.service)));
+  RETURN_IF_ERROR(CheckPaths(schema.fields));
   RETURN_IF_ERROR(CheckIndexRight(call, schema, Right::kWrite));
   if (!HoldsIndexesOf(call.shard(), database)) {
     return LimitExceeded(fmt::format(
@@ -185,12 +244,16 @@ Status Alter(Call& call) {
   const Arguments added =
       call.args.subspan(4, std::min(call.args.size() - 4, search::Schema::kBytesMax));
   arguments.insert(arguments.end(), added.begin(), added.end());
-  ASSIGN_OR_RETURN(search::Schema schema, search::Schema::Parse(arguments));
+  const search::IndexFormat format = std::max(index.schema.format, UsableIndexFormat(call.service));
+  ASSIGN_OR_RETURN(search::Schema schema, search::Schema::Parse(arguments, format));
   if (schema.fields.size() == index.schema.fields.size() ||
       schema.fields[index.schema.fields.size()].identifier != added.front())
     return InvalidArgument(fmt::format("'{}' cannot name a field", EscapeBytes(added.front())));
-  ASSIGN_OR_RETURN(const search::Index altered,
-                   search::ReplaceIndex(call.records(), index, std::move(schema)));
+  RETURN_IF_ERROR(CheckPaths(std::span(schema.fields).subspan(index.schema.fields.size())));
+  // A member of release 0.5.0 cannot maintain two versions of an index.
+  const auto rebuild =
+      format == search::IndexFormat::kFoldedCase ? search::ReplaceIndex : search::RebuildIndex;
+  ASSIGN_OR_RETURN(const search::Index altered, rebuild(call.records(), index, std::move(schema)));
   return BeginBackfill(call, altered);
 }
 

@@ -24,7 +24,10 @@ Status ListAliases(Call& call);
 // upkeep.cc
 // Ends a step when it has used this much work from now on.
 search::Indexer::HasTime StepOf(const Call& call, std::uint64_t work);
-// Runs BEACH.SWEEP BACKFILL|DUE id. It does nothing if that index no longer exists.
+// Runs one step of the backfill. The last step of a rebuild deletes the previous version.
+Status ContinueBuild(Call& call, const search::Index& index,
+                     const search::Indexer::HasTime& has_time);
+// Runs BEACH.SWEEP BACKFILL|DUE|UPGRADE id. It does nothing if that index no longer exists.
 Status RunUpkeepStep(Call& call);
 
 }  // namespace beachdb::service::indexes

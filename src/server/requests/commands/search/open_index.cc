@@ -25,6 +25,16 @@ Result<std::uint64_t> EstimateKeys(const Call& call, const KeyRange& range) {
   return keys;
 }
 
+constexpr std::uint64_t kBuildPause = 20 * kMillisecond;
+
+// The last tenth of the time is left, so that the command's own error precedes that of the
+// deadline.
+bool MayAwaitBuild(const Call& call) {
+  const Pipeline& pipeline = call.pipeline;
+  const std::uint64_t waited = call.service.clock.MonotonicNanos() - pipeline.timing.sent;
+  return !call.in_turn() && waited + kBuildPause < pipeline.client.timeout / 10 * 9;
+}
+
 }  // namespace
 
 Status CheckIndexRight(const Call& call, const search::Schema& schema, Right right) {
@@ -47,17 +57,13 @@ Result<search::Index> OpenIndex(Call& call, std::string_view name, Right right) 
 }
 
 Result<std::optional<search::Index>> OpenCompleteIndex(Call& call, std::string_view name) {
-  constexpr std::uint64_t kPause = 20 * kMillisecond;
   ASSIGN_OR_RETURN(search::Index index, OpenIndex(call, name, Right::kRead));
+  if (index.previous != nullptr) return std::optional(std::move(index).ForQueries());
   ASSIGN_OR_RETURN(const std::optional<search::Backfill> backfill,
                    search::Backfill::Read(call.records(), index.keys));
   if (!backfill) return std::optional(std::move(index));
-
-  // The last tenth of the time is left, so that this error arrives before that of the deadline.
-  const Pipeline& pipeline = call.pipeline;
-  const std::uint64_t waited = call.service.clock.MonotonicNanos() - pipeline.timing.sent;
-  if (!call.in_turn() && waited + kPause < pipeline.client.timeout / 10 * 9) {
-    RETURN_IF_ERROR(call.Postpone(kPause));
+  if (MayAwaitBuild(call)) {
+    RETURN_IF_ERROR(call.Postpone(kBuildPause));
     return std::optional<search::Index>();
   }
   ASSIGN_OR_RETURN(const double progress, EstimateProgress(call, index, *backfill));
@@ -65,6 +71,10 @@ Result<std::optional<search::Index>> OpenCompleteIndex(Call& call, std::string_v
       "the index {} is still being built, and has read {} keys, about {:.0f}%; FT.INFO shows the "
       "progress",
       EscapeBytes(name), backfill->keys_seen, 100 * progress));
+}
+
+Status AwaitUnbuiltField(Call& call, const Error& error) {
+  return error.code() == Code::kBusy && MayAwaitBuild(call) ? call.Postpone(kBuildPause) : error;
 }
 
 Result<double> EstimateProgress(Call& call, const search::Index& index,

@@ -21,8 +21,13 @@ Result<search::Index> OpenIndex(Call& call, std::string_view name, Right right);
 
 // Works like OpenIndex for a query, which needs a complete index. If the backfill is still running,
 // it postpones the command and returns nullopt, and the handler must return OK at once. If the
-// command cannot wait any longer, the error states the progress.
+// command cannot wait any longer, the error states the progress. During a rebuild, it returns
+// Index::ForQueries at once.
 Result<std::optional<search::Index>> OpenCompleteIndex(Call& call, std::string_view name);
+
+// Postpones the command if it has met the error of Field::RequireBuilt and can still wait. The
+// handler must then return OK at once. Otherwise it returns the error.
+Status AwaitUnbuiltField(Call& call, const Error& error);
 
 // Estimates the fraction of its keys that a backfill has passed. The result is less than 1.
 Result<double> EstimateProgress(Call& call, const search::Index& index,

@@ -100,7 +100,7 @@ Status Info(Call& call) {
   constexpr double kBytesPerMegabyte = 1 << 20;
   ASSIGN_OR_RETURN(const search::Index index, OpenIndex(call, call.args[1], Right::kRead));
   types::Records& records = call.records();
-  ASSIGN_OR_RETURN(const auto counters, search::Counters::Read(records, index.keys));
+  ASSIGN_OR_RETURN(const auto counters, search::Counters::Read(records, index.serving().keys));
   ASSIGN_OR_RETURN(const auto failures, search::Failures::Read(records, index.keys));
   ASSIGN_OR_RETURN(const auto backfill, search::Backfill::Read(records, index.keys));
   ASSIGN_OR_RETURN(const double progress,

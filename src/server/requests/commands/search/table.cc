@@ -22,7 +22,7 @@ std::span<const CommandRow> IndexCommands() {
         .flags = kDocWrites}},
       {{.name = "ft.alter", .arity = -6, .route = kWrite, .run = indexes::Alter, .flags = kNoTouch},
        {.syntax = "index SCHEMA ADD field [AS name] type [option ...] [field ...]",
-        .summary = "Adds fields to a search index, and builds it again.",
+        .summary = "Adds fields to a search index, which answers queries on the others meanwhile.",
         .cost = kBackfillCost,
         .flags = kDocWrites}},
       {{.name = "ft.dropindex",

@@ -23,6 +23,8 @@ Result<std::vector<std::string>> CheckCollectionsAndIndexes(const Db& db) {
                    search::ListIndexes(records, std::nullopt));
   for (const search::Index& index : indexes) {
     SnapshotStore store(records, index.database);
+    if (index.previous != nullptr)
+      RETURN_IF_ERROR(search::CheckIndex(store, *index.previous, note));
     RETURN_IF_ERROR(search::CheckIndex(store, index, note));
   }
   return std::move(problems);

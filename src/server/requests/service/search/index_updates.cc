@@ -4,7 +4,7 @@
 #include <memory>
 #include <optional>
 #include <span>
-#include <unordered_set>
+#include <unordered_map>
 #include <utility>
 
 #include <fmt/format.h>
@@ -20,6 +20,9 @@
 
 namespace beachdb::service {
 namespace {
+
+// From this cluster version on, all members know IndexFormat::kLowerCase and Index::previous.
+constexpr std::uint32_t kLowerCaseVersion = 4;
 
 // A shard without indexes has no cache.
 void SetIndexCache(Shard& shard, IndexCache cache) {
@@ -51,8 +54,15 @@ KeyRange ClientRangeOf(const Change& deletion) {
           std::string(is_bounded ? ClientKey(deletion.value) : "")};
 }
 
+bool AddsData(const Change& change) {
+  using enum Change::Purpose;
+  return change.what == Change::What::kPut &&
+         (change.purpose == kNewData || change.purpose == kPush);
+}
+
 // Applies the changes, which concern the keys of clients, to one index.
 Status UpdateIndex(Call& call, const search::Index& index, std::span<const Change> changes) {
+  using enum search::Indexer::IfTooLarge;
   constexpr std::uint64_t kPrefixWork = 8;
   RETURN_IF_ERROR(call.Spend(changes.size() * index.schema.prefixes.size() * kPrefixWork));
   CallStore store(call, index.database);
@@ -67,24 +77,21 @@ Status UpdateIndex(Call& call, const search::Index& index, std::span<const Chang
       const KeyRange range = ClientRangeOf(change);
       RETURN_IF_ERROR(indexer->ReindexRange(range.from, range.to));
     } else {
-      RETURN_IF_ERROR(indexer->Reindex(ClientKey(change.key)));
+      // A document that is older than its index may be too large. It can still shrink or expire.
+      RETURN_IF_ERROR(indexer->Reindex(ClientKey(change.key), AddsData(change) ? kFail : kOmit));
     }
   }
   return OkStatus();
-}
-
-bool AddsData(const Change& change) {
-  using enum Change::Purpose;
-  return change.what == Change::What::kPut &&
-         (change.purpose == kNewData || change.purpose == kPush);
 }
 
 // The changes of the documents decide whether a full disk admits the command, so the records of
 // their indexes get the same purpose.
 Status UpdateAllIndexes(Call& call, std::span<const Change> changes) {
   if (std::ranges::none_of(changes, AddsData)) call.CountAsRemoval();
-  for (const auto& index : call.shard().indexes->indexes)
+  for (const auto& index : call.shard().indexes->indexes) {
+    if (index->previous != nullptr) RETURN_IF_ERROR(UpdateIndex(call, *index->previous, changes));
     RETURN_IF_ERROR(UpdateIndex(call, *index, changes));
+  }
   return OkStatus();
 }
 
@@ -92,6 +99,12 @@ Status UpdateAllIndexes(Call& call, std::span<const Change> changes) {
 
 bool HoldsIndexesOf(const Shard& shard, int database) {
   return OwnsKeysOf(shard, database) && !(shard.layout && shard.layout->IsHashed(database));
+}
+
+search::IndexFormat UsableIndexFormat(const Service& service) {
+  const bool is_upgraded =
+      service.cluster == nullptr || service.cluster->status()->version >= kLowerCaseVersion;
+  return is_upgraded ? search::IndexFormat::kLatest : search::IndexFormat::kFoldedCase;
 }
 
 Status CheckIndexesAllow(const Db& db, const cluster::Layout& layout) {
@@ -121,7 +134,8 @@ Status LoadIndexes(Shard& shard) {
 }
 
 bool MayChangeDefinitions(std::string_view batch) {
-  return batch.find(search::kDefinitionPrefix) != std::string_view::npos;
+  return batch.find(search::kDefinitionPrefix) != std::string_view::npos ||
+         batch.find(search::kPreviousPrefix) != std::string_view::npos;
 }
 
 Status CacheIndex(Call& call, const search::Index& index) {
@@ -141,12 +155,17 @@ Status UpdateIndexes(Call& call) {
   // Each search command of a script or transaction passes all the earlier changes again.
   RETURN_IF_ERROR(call.Spend((call.writes().changes().size() - call.first_change()) * kSkipWork));
   // The changes are copied, because reindexing adds more. Each key is taken once, in the order of
-  // its first change, which is then also the order of the new documents.
+  // its first change, which is then also the order of the new documents. A change that adds data
+  // stands for all others of its key.
   std::vector<Change> changes;
-  std::unordered_set<std::string_view> keys;
+  std::unordered_map<std::string_view, std::size_t> positions;
   for (const Change& change : std::span(call.writes().changes()).subspan(call.first_change())) {
     if (change.what > Change::What::kDeleteRange || !IsClientKey(change.key)) continue;
-    if (change.what != Change::What::kDeleteRange && !keys.insert(change.key).second) continue;
+    if (change.what != Change::What::kDeleteRange) {
+      const auto [first, is_new] = positions.emplace(change.key, changes.size());
+      if (!is_new && AddsData(change)) changes[first->second] = change;
+      if (!is_new) continue;
+    }
     RETURN_IF_ERROR(call.records().Hold(3 * sizeof change));
     changes.push_back(change);
   }

@@ -14,6 +14,7 @@
 namespace beachdb::service {
 
 class Call;
+struct Service;
 struct Shard;
 
 // The definitions of the indexes that a shard maintains, as its sequencer sees them.
@@ -26,6 +27,9 @@ class IndexCache {
 // Returns whether the shard maintains the indexes of this database. Only a whole database can have
 // indexes. Until its purge, a shard also stores the indexes of other databases, and ignores them.
 bool HoldsIndexesOf(const Shard& shard, int database);
+
+// Returns the latest format of indexes that all members of the cluster can maintain.
+search::IndexFormat UsableIndexFormat(const Service& service);
 
 // Returns an error if the layout would hash a database that has an index.
 Status CheckIndexesAllow(const Db& db, const cluster::Layout& layout);
