@@ -77,6 +77,10 @@ CLUSTER_TEST(SearchExamplesTest, ProximityCoversUnionsAndIgnoresOtherClauses) {
           {"FT.SEARCH i '(sea red)=>{$inorder: false}' LIMIT 0 0 INORDER", "[2]"},
           {"FT.SEARCH i 're* sea' SLOP 1", "-SLOP and INORDER are not supported for patterns"},
           {"FT.SEARCH i 're* @t:{one}' LIMIT 0 0 SLOP 1", "[2]"},
+          {"FT.CREATE j ON JSON SCHEMA $.x AS x TEXT", "OK"},
+          {R"(JSON.SET j $ '{"x":["red","sea"]}')", "OK"},
+          {"FT.SEARCH j 'red sea' LIMIT 0 0 SLOP 98", "[0]"},
+          {"FT.SEARCH j 'red sea' LIMIT 0 0 SLOP 99", "[1]"},
       });
 }
 

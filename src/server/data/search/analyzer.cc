@@ -129,13 +129,13 @@ Status Analyzer::Split(std::string_view text,
 
 Status Analyzer::SplitValues(const Field& field, std::span<const std::string> values,
                              const std::function<Status(std::string, std::uint32_t)>& visit) const {
-  // Phrases must not match across the values of a JSON array.
-  constexpr std::uint32_t kPositionsBetweenValues = 100;
+  // Phrases must not match across the values of a JSON array. As in Redis, SLOP 99 does.
+  const std::uint32_t unused_positions = schema_.format == IndexFormat::kFoldedCase ? 100 : 99;
   std::uint32_t position = 0;
   const auto place = [&](std::string word) { return visit(std::move(word), position++); };
   for (const std::string& text : values) {
     RETURN_IF_ERROR(text.empty() && field.indexes_empty ? place({}) : Split(text, place));
-    position += kPositionsBetweenValues;
+    position += unused_positions;
   }
   return OkStatus();
 }
