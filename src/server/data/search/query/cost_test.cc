@@ -16,8 +16,8 @@ namespace {
 
 constexpr int kSmall = 2000, kLarge = 10 * kSmall;
 
-// Four documents, which are spread evenly, have the tag "rare", the word "needle" and the number
-// -1. All others have a distinct number, and each document has a word and a tag of its own.
+// Four documents, which are spread evenly, have the tag "rare", the word "needle", the number -1
+// and a distant place. Each document also has a word and a tag of its own.
 void Fill(MemoryIndex& index, int count) {
   for (int i = 0; i < count; ++i) {
     const bool is_rare = i % (count / 4) == 100;
@@ -26,7 +26,7 @@ void Fill(MemoryIndex& index, int count) {
                {"t", fmt::format("all,own{},{}{}", i, i % 2 == 0 ? "even" : "odd",
                                  is_rare ? ",rare" : "")},
                {"n", std::to_string(is_rare ? -1 : i)},
-               {"g", "1,1"},
+               {"g", is_rare ? "9,9" : "1,1"},
                {"v", "ab"}});
   }
 }
@@ -49,17 +49,27 @@ TEST(ClauseCostTest, TenTimesTheDocumentsCostLittleMoreBesideARareClause) {
     EXPECT_EQ(large.Search(text).value().total, total);
     EXPECT_LE(large.memory.accesses, 2 * small.memory.accesses);
   };
-  const std::vector<std::string> common = {"@t:{all}",       "@t:{even|odd}",
-                                           LongList("all"),  "@t:{own*}",
-                                           "shell",          "\"sea shells\"",
-                                           "wor*",           "*ells",
-                                           "%shels%",        "w'w?rd*'",
-                                           "(wor* | sea)",   "@n:[-inf inf]",
-                                           "@g:[1 1 5 km]",  "@v:[VECTOR_RANGE 9 $q]",
-                                           "-@t:{absent}",   "-*ish",
-                                           "-ismissing(@t)", "~wor*"};
-  const std::vector<std::string> rare = {"@t:{rare}", LongList("rare"), "@t:{rar*}", "needle",
-                                         "need*",     "%nedle%",        "@n:[-1 -1]"};
+  const std::vector<std::string> common = {"@t:{all}",
+                                           "@t:{even|odd}",
+                                           LongList("all"),
+                                           "@t:{own*}",
+                                           "shell",
+                                           "\"sea shells\"",
+                                           "wor*",
+                                           "*ells",
+                                           "%shels%",
+                                           "w'w?rd*'",
+                                           "(wor* | sea)",
+                                           "@n:[-inf inf]",
+                                           "@g:[1 1 5000 km]",
+                                           "@v:[VECTOR_RANGE 9 $q]",
+                                           "-@t:{absent}",
+                                           "-*ish",
+                                           "-ismissing(@t)",
+                                           "~wor*"};
+  const std::vector<std::string> rare = {"@t:{rare}",  LongList("rare"), "@t:{rar*}",
+                                         "needle",     "need*",          "%nedle%",
+                                         "@n:[-1 -1]", "@g:[9 9 5 km]"};
   for (const std::string& narrow : rare) {
     for (const std::string& wide : common) {
       expect_equal_costs(fmt::format("{} {}", wide, narrow), 4);
