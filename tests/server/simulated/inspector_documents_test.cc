@@ -133,9 +133,9 @@ SIM_TEST(InspectorDocumentsTest, ABackfillIsMeasuredAgainstTheKeysThatRemain) {
 }
 
 SIM_TEST(InspectorDocumentsTest, EveryRawRecordOfAnIndexIsExplained) {
-  Ask("FT.CREATE shells SCHEMA note TEXT size NUMERIC sea TAG INDEXMISSING\n"
-      "FT.ALIASADD beach shells\nHSET conch note spirals size 3\nEXPIRE conch 100\nHSET bad size "
-      "x");
+  Ask("FT.CREATE shells SCHEMA note TEXT size NUMERIC sea TAG INDEXMISSING at GEO\n"
+      "FT.ALIASADD beach shells\nHSET conch note spirals size 3 at 1,2\nEXPIRE conch 100\n"
+      "HSET bad size x");
   InspectorClient get(*this);
   std::string all;
   Iterator at = db().NewIterator(ScanOptions{.prefix = "\xff\xffk"});
@@ -151,7 +151,7 @@ SIM_TEST(InspectorDocumentsTest, EveryRawRecordOfAnIndexIsExplained) {
        {"counter of search indexes", "alias 'beach' of the index 'shells'", "definition of",
         "the counters in the index with the ID 1 in database 0", "indexing failures",
         "entry list of the key 'conch'", "word or tag 'spirals' in field 0 of document 1",
-        "stem 'spiral'", "a number in field 1", "a missing value in field 2",
+        "stem 'spiral'", "a number in field 1", "a missing value in field 2", "a place in field 3",
         "which is the key 'conch'", "expiry of document 1"})
     EXPECT_THAT(all, HasSubstr(part));
   EXPECT_EQ(JsonField(get(R"(keys?db=raw&prefix=\xff\xffk&limit=1)"), "type"), "string");

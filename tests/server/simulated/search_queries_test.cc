@@ -2,6 +2,8 @@
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "service/evaluator.h"
 #include "service/session/session.h"
 #include "tests/server/simulated/sim_server.h"
@@ -99,7 +101,7 @@ SIM_TEST(SearchQueriesTest, TheWorkOnOneDocumentHasALimit) {
   std::string points = R"({"g":["1,1")";
   std::string text;
   for (int i = 0; i < 1000; ++i) {
-    points += R"(,"1,1")";
+    points += fmt::format(R"(,"1.{:05},1")", i);
     text += "@g:[1 1 1 km] ";
   }
   RespClient client = Connect();
