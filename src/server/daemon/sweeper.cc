@@ -142,11 +142,17 @@ bool BodyFinder::CheckBody(const Db& db, std::uint64_t id, std::string_view name
 
 // ---- search indexes ----------------------------------------------------------------------------
 
+// The flag must not be false during a round, or a Tick would end the frequent rounds for a second.
 Status IndexUpkeep::RunRound() {
+  if (!sender_.idle()) return OkStatus();
+  const Result<bool> has_sent = SendSteps();
+  has_backlog_ = has_sent.ok() && *has_sent;
+  return has_sent.ok() ? OkStatus() : has_sent.error();
+}
+
+Result<bool> IndexUpkeep::SendSteps() {
   // The writes of clients wait behind the steps of one round.
   constexpr std::size_t kStepsPerRound = 2;
-  if (!sender_.idle()) return OkStatus();
-  has_backlog_ = false;
   const std::uint64_t now = shard_.service.clock.MonotonicNanos();
   std::erase_if(paused_until_, [now](const auto& pause) { return pause.second <= now; });
   if (const std::optional<std::string> failure = sender_.TakeFailure()) {
@@ -168,8 +174,8 @@ Status IndexUpkeep::RunRound() {
     if (!service::HoldsIndexesOf(shard_, index.database)) continue;
     ASSIGN_OR_RETURN(const auto backfill, search::Backfill::Read(records, index.keys));
     if (backfill) steps.push_back({"backfill", std::to_string(index.id)});
-    if (backfill && !paused_until_.contains(steps.back()))
-      is_rebuilding |= index.previous != nullptr;
+    if (backfill && index.previous != nullptr && !paused_until_.contains(steps.back()))
+      is_rebuilding = true;
     ASSIGN_OR_RETURN(const bool needs_sweep, NeedsSweep(*db, records, index.serving()));
     if (needs_sweep) steps.push_back({"due", std::to_string(index.id)});
     if (index.schema.IsOutdated()) outdated.push_back(&index);
@@ -178,12 +184,14 @@ Status IndexUpkeep::RunRound() {
   Status upgraded;
   if (!is_rebuilding) upgraded = AddUpgrade(*db, outdated, steps);
   std::erase_if(steps, [this](const Step& step) { return paused_until_.contains(step); });
-  if (steps.empty()) return upgraded;
+  if (steps.empty()) {
+    RETURN_IF_ERROR(upgraded);
+    return false;
+  }
   // The indexes take turns. A round has only one kind of step, so that a failure names its cause.
   latest_step_ = steps[rounds_++ % steps.size()];
   for (std::size_t i = 0; i < kStepsPerRound; ++i) sender_.Sweep(latest_step_);
-  has_backlog_ = true;
-  return OkStatus();
+  return true;
 }
 
 Status IndexUpkeep::AddUpgrade(const Db& db, const std::vector<const search::Index*>& outdated,

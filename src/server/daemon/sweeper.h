@@ -82,6 +82,8 @@ class IndexUpkeep {
  private:
   using Step = std::vector<std::string>;  // the arguments of BEACH.SWEEP
 
+  // Returns whether there was a step to send.
+  Result<bool> SendSteps();
   // Adds the step that begins to rebuild one of the indexes, unless the cluster's version forbids
   // that. Returns an error if the disk lacks the space for each of them.
   Status AddUpgrade(const Db& db, const std::vector<const search::Index*>& outdated,
