@@ -10,8 +10,14 @@
 namespace beachdb::protocol {
 namespace {
 
+// Redis sends these errors without a prefix, and clients compare their whole text.
+bool StaysWithoutWord(std::string_view message) {
+  return message == "Unknown Index name" || message == "Index already exists";
+}
+
 std::string WithWord(const Error& error) {
-  if (!ErrorWord(error.message()).empty()) return error.message();
+  if (!ErrorWord(error.message()).empty() || StaysWithoutWord(error.message()))
+    return error.message();
   switch (error.code()) {
     case Code::kBusy:
     case Code::kNoSpace:

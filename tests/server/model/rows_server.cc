@@ -47,7 +47,7 @@ Family ServerFamily() {
       {"INFO server", kPattern, "\".*redis_version:7.4.0.*"},
       {"COMMAND GETKEYS MSET,a,1,b,2|GET,a|RENAME,a,b|DEL,a,b,c"},
       {"CONFIG GET databases|slowlog-max-len"},
-      {"MODULE LIST", kPattern, R"(\[\])"},
+      {"MODULE LIST", kPattern, ".*ReJSON.*bf.*search.*"},
       {"TIME", kPattern, R"(\["[0-9]+" "[0-9]{1,6}"\])"},
       {"SLOWLOG LEN", kPattern, ":[0-9]+"},
       {"LATENCY RESET", kPattern, ":[01]"},

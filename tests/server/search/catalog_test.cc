@@ -79,7 +79,8 @@ class CatalogHistory final : public cluster_test::SimCluster {
       const Words command = DrawCommand(step);
       SCOPED_TRACE(fmt::format("step {} in database {}: {}", step, database, command));
       const bool succeeds = Apply(catalogs_[database], command);
-      EXPECT_THAT(client.AskWords(command), StartsWith(succeeds ? "OK" : "-ERR"));
+      EXPECT_THAT(client.AskWords(command),
+                  testing::ContainsRegex(succeeds ? "^OK" : "^-(ERR|Unknown Index|Index already)"));
       for (std::size_t i = 0; i < catalogs_.size(); ++i) {
         client.Ask(fmt::format("SELECT {}", i));
         Compare(client, catalogs_[i]);

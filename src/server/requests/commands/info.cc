@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/info_of_redis.h"
+#include "commands/modules.h"
 #include "commands/table.h"
 #include "reports/archive_report.h"
 #include "reports/cluster_report.h"
@@ -179,17 +180,16 @@ std::string RateLines(const Service& service) {
       rates.commands, rates.bytes_received / 1024, rates.bytes_sent / 1024);
 }
 
-// Returns the lines of an INFO section that do not come from the list of exported metrics.
-// Names the modules of Redis whose commands are built in, with their versions in Redis 8.0.
 std::string ModuleLines() {
   std::string lines;
-  for (const std::string_view name : {"ReJSON", "bf", "search"}) {
-    lines += fmt::format(
-        "module:name={},ver=80000,api=1,filters=0,usedby=[],using=[],options=[]\r\n", name);
+  for (const std::string_view name : kModuleNames) {
+    lines += fmt::format("module:name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]\r\n",
+                         name, kModuleVersion);
   }
   return lines;
 }
 
+// Returns the lines of an INFO section that do not come from the list of exported metrics.
 std::string LinesOf(std::string_view section, const Call& call, const Stats& stats) {
   Service& service = call.service;
   if (section == "Server") {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/try.h"
+#include "commands/modules.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -64,7 +65,7 @@ Status Role(Call& call) {
 
 Status Module(Call& call) {
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
-  return subcommand == "help" ? ReplyHelp(call) : Call::Replied(call.reply.Array(0));
+  return subcommand == "help" ? ReplyHelp(call) : Call::Replied(ReplyModules(call.reply));
 }
 
 // Replies to READONLY and READWRITE. The session switches its mode when it admits the command.
@@ -91,8 +92,7 @@ std::span<const CommandRow> ServerCommands() {
         .group = "connection"}},
       {{.name = "module", .arity = -2, .route = kRead, .run = Module, .flags = kNotInScripts},
        {.syntax = "subcommand",
-        .summary = "Reports that the server has loaded no modules. JSON, search and Bloom filters "
-                   "are built in.",
+        .summary = "Describes the built-in modules. The server cannot load others.",
         .cost = "O(1)"}},
       {{.name = "role", .arity = 1, .route = kRead, .run = Role},
        {.summary = "Reports that the server is a master without replicas.",

@@ -5,6 +5,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/clients/client.h"
+#include "commands/modules.h"
 #include "commands/option_parser.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -71,7 +72,7 @@ Status Hello(Call& call) {
   reply.Map(7).Bytes("server").Bytes(kHelloServerName).Bytes("version").Bytes(kRedisVersion);
   reply.Bytes("proto").Integer(resp).Bytes("id").Integer(session.id());
   reply.Bytes("mode").Bytes(call.redis_mode());
-  reply.Bytes("role").Bytes("master").Bytes("modules").Array(0);
+  ReplyModules(reply.Bytes("role").Bytes("master").Bytes("modules"));
   return Call::Replied(call.reply.Raw(greeting));
 }
 

@@ -35,6 +35,13 @@ bool MayAwaitBuild(const Call& call) {
   return !call.in_turn() && waited + kBuildPause < pipeline.client.timeout / 10 * 9;
 }
 
+// Clients compare the whole error of FT.DROPINDEX with that of Redis 7.4. In the errors of other
+// commands, they look for the phrase of either Redis 7.4 or Redis 8.0.
+Error UnknownIndex(const Call& call, std::string_view name) {
+  if (call.command.spec->name == "ft.dropindex") return InvalidArgument("Unknown Index name");
+  return InvalidArgument(fmt::format("Unknown index name {}: no such index", EscapeBytes(name)));
+}
+
 }  // namespace
 
 Status CheckIndexRight(const Call& call, const search::Schema& schema, Right right) {
@@ -49,9 +56,7 @@ Result<search::Index> OpenIndex(Call& call, std::string_view name, Right right) 
   if (HoldsIndexesOf(call.shard(), call.command.database)) {
     ASSIGN_OR_RETURN(index, search::FindIndex(call.records(), call.command.database, name));
   }
-  // Clients look for either of these two phrases of Redis.
-  if (!index)
-    return InvalidArgument(fmt::format("Unknown index name {}: no such index", EscapeBytes(name)));
+  if (!index) return UnknownIndex(call, name);
   RETURN_IF_ERROR(CheckIndexRight(call, index->schema, right));
   return std::move(*index);
 }
