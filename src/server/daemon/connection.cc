@@ -27,6 +27,9 @@ using service::Route;
 constexpr int kPipelinesPerIteration = 4;
 constexpr std::size_t kUnorderedRunsMax = 128;
 constexpr std::uint64_t kLinger = kSecond;
+// TCP does not tell a close from a half-close, after which the client still reads its replies. But
+// a half-close follows the last request at once, whereas a client with a timeout waits first.
+constexpr std::uint64_t kHalfCloseDelayMax = 50 * kMillisecond;
 // The timeouts below control how a connection closes during shutdown. A new request closes a RESP
 // connection. A native one gets TRYAGAIN until kStopRefusing has passed. Both close when the client
 // has been silent for kStopSilence. Replies that are still unsent after kStopSending are discarded.
@@ -85,6 +88,8 @@ void Connection::Receive() {
       if (receipts_ && phase_ == Phase::kOpen && !peer_lost_)
         receipts_->OnCleanClose(ClientState());
       unsent_pops_.OnCleanClose();
+      if (loop_.now - std::max(received_at_, reading_since_) > kHalfCloseDelayMax)
+        dispatcher_.OnClientGaveUp();
       return;
     }
     if (shaking_hands_) service_.metrics.protocol_errors.Add();
@@ -426,6 +431,7 @@ bool Connection::Flush(net::Poller& poller) {
   const net::Interest interest{
       .read = !input_ended_ && wants_input,
       .write = (unsent() > 0 && !awaits_other_nodes()) || stream_->handshake_wants_to_write()};
+  if (interest.read && !interest_.read) reading_since_ = loop_.now;
   if (interest != std::exchange(interest_, interest) &&
       !poller.Watch(stream_->descriptor(), id(), interest).ok())
     Drop();

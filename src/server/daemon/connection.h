@@ -260,6 +260,7 @@ class Connection {
   std::optional<std::uint64_t> logged_out_since_;
   std::uint64_t lingering_since_ = 0;
   std::uint64_t received_at_;
+  std::uint64_t reading_since_ = 0;  // the end of the latest pause in reading from the socket
   // The time from which a send timeout is measured. It is updated when the socket accepts bytes,
   // and when sending starts after the reply queue was empty.
   std::uint64_t sent_at_;

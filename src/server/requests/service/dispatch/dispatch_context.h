@@ -62,6 +62,7 @@ struct DispatchContext {
   DispatchLoop& loop;
   ReplyQueue& replies;
   bool client_has_left = false;
+  bool client_has_given_up = false;
   bool is_peer_lost = false;
   bool closes_when_answered = false;
   bool reads_tracked_keys = false;

@@ -95,6 +95,11 @@ void Dispatcher::OnClientLeft() {
   EndWaits(WaitEnd::kTimeout);
 }
 
+void Dispatcher::OnClientGaveUp() {
+  context_.client_has_given_up = true;
+  for (Run& run : runs_) run.LimitUnwantedScan();
+}
+
 void Dispatcher::OnPeerLost() {
   context_.is_peer_lost = true;
   OnClientLeft();

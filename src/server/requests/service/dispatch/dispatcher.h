@@ -53,6 +53,9 @@ class Dispatcher {
   void MarkUnfinishedWrites(const Pause::Token& token);
   // Notes that the client will send nothing more. No command waits for data from now on.
   void OnClientLeft();
+  // Notes that the client has probably left because it waited too long. From now on, each command
+  // that reads many keys gets only a short time.
+  void OnClientGaveUp();
   // Notes that the connection is broken. The runs that only read are dropped, and no blocking
   // command takes data from now on. The other writes still run.
   void OnPeerLost();

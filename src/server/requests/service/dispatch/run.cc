@@ -12,7 +12,12 @@
 namespace beachdb::service {
 namespace {
 
-Error PassedDeadlineError() { return TryAgain("the deadline has passed"); }
+Error PassedDeadlineError(const DispatchContext& context) {
+  return TryAgain(context.client_has_given_up
+                      ? "the deadline has passed, which is one second for a scan or query once the "
+                        "client closes its side of the connection; keep it open until the reply"
+                      : "the deadline has passed");
+}
 
 }  // namespace
 
@@ -21,6 +26,7 @@ Run::Run(DispatchContext& context, PipelineRef pipeline, std::unique_ptr<Router>
       pipeline_(std::move(pipeline)),
       is_unordered_(pipeline_->client.unordered),
       only_reads_(pipeline_->route == Route::kRead || pipeline_->route == Route::kScan),
+      is_scan_(pipeline_->route == Route::kScan),
       from_(pipeline_->next),
       next_(from_),
       sent_(context.loop.now),
@@ -35,6 +41,7 @@ Run::Run(DispatchContext& context, PipelineRef pipeline, std::unique_ptr<Router>
     // A command whose client has left must not wait. It still takes data that is available at once.
     if (context_.client_has_left) EndWaits(WaitEnd::kTimeout);
   }
+  if (context_.client_has_given_up) LimitUnwantedScan();
   if (router_ != nullptr) router_->Begin(*this);
 }
 
@@ -118,6 +125,10 @@ bool Run::OnComplete(const Pipeline& completed) {
   return false;
 }
 
+void Run::LimitUnwantedScan() {
+  if (is_scan_) deadline_ = std::min(deadline_, Later(context_.loop.now, kSecond));
+}
+
 void Run::Expire() {
   const std::uint64_t now = context_.loop.now;
   if (waits_until_ && (context_.loop.stopping_since ||
@@ -128,7 +139,7 @@ void Run::Expire() {
   for (Part& part : parts_) {
     if (!part.has_ended() && now >= std::min(deadline_, parts_deadline_)) {
       is_late_ = now >= deadline_;
-      part.Refuse(PassedDeadlineError(),
+      part.Refuse(PassedDeadlineError(context_),
                   UnknownOutcome("its deadline has passed while it was in progress"));
     }
     part.EndIfUnavailable();
@@ -254,7 +265,7 @@ void Run::Finish() {
     context_.service.metrics.deadlines_passed.Add(pipeline_->commands().size() - from_);
     session.NoteLate(*pipeline_, from_, sent_, now);
     // The rest of the pipeline shares the deadline.
-    if (router_ != nullptr) router_->GiveUp(PassedDeadlineError());
+    if (router_ != nullptr) router_->GiveUp(PassedDeadlineError(context_));
   }
   if (is_abandoned_) return;
   if (!pipeline_->outcome.tickets.empty()) ReportTickets();

@@ -38,6 +38,8 @@ class Run {
   // Returns false if the pipeline is not a part of this run.
   bool OnComplete(const Pipeline& completed);
   void EndWaits(WaitEnd why);
+  // Shortens the deadline if the run reads many keys (see Dispatcher::OnClientGaveUp).
+  void LimitUnwantedScan();
   // Keeps the token until the run ends or waits for data, unless the run writes nothing.
   void MarkIfWriting(const Pause::Token& token);
   // Enforces the timeouts, and notices unavailable shards.
@@ -97,6 +99,7 @@ class Run {
   PipelineRef pipeline_;
   const bool is_unordered_;
   const bool only_reads_;
+  const bool is_scan_;
   bool is_late_ = false;        // The run has missed its deadline.
   bool is_abandoned_ = false;   // The client's own pipeline was refused.
   bool may_drop_jobs_ = false;  // see Refusals
