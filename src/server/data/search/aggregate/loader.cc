@@ -55,13 +55,20 @@ Result<Value> Loader::Read(const Input& input, const Selector& selector, const M
   return Value::Text(meter_, row.key());
 }
 
-// The row of the index spares reading the document, unless the value may be a JSON array.
+// The row of the index spares reading the document, unless the result may be a JSON array.
 Result<Value> Loader::ReadField(const Input& input, const Selector& selector, Document& document) {
   const auto number = static_cast<FieldNumber>(input.number);
   const Field& field = context_.schema().fields[number];
   const bool is_string = field.type == FieldType::kTag || field.type == FieldType::kText;
   if (field.type != FieldType::kNumeric && (context_.schema().is_on_json || !is_string))
     return ReadStored(selector, document);
+  // A row does not tell a number from an array of one. For a sortable field, Redis does not either.
+  if (context_.schema().is_on_json && input.is_loaded) {
+    if (!field.is_sortable) return ReadStored(selector, document);
+    ASSIGN_OR_RETURN(const Row row, document.row());
+    const std::optional<RowValue> value = row.Find(number);
+    if (!value || value->number_count() != 1) return ReadStored(selector, document);
+  }
   // Without LOAD, Redis shows a sortable value in the form by which it sorts.
   ASSIGN_OR_RETURN(const Scalar scalar, field.is_sortable && !input.is_loaded
                                             ? document.SortValue(number)

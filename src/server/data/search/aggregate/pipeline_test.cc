@@ -150,7 +150,7 @@ class Model {
     }
     names_ = keys;
     total = table_.size();
-    is_sorted_ = false;
+    is_sorted_ = has_max_ = false;
     has_buffer_ = true;
     follows_limit_ = false;
   }
@@ -168,9 +168,11 @@ class Model {
     });
     if (rows_max > 0 && table_.size() > rows_max) table_.resize(rows_max);
     is_sorted_ = has_buffer_ = true;
+    has_max_ = rows_max > 0;
   }
 
   void Limit() {
+    if (has_max_) return;  // The LIMIT would replace the MAX, which another test covers.
     const std::uint64_t offset = random_.Uniform(4);
     const std::uint64_t count = random_.Uniform(20);
     Say({"LIMIT", std::to_string(offset), std::to_string(count)});
@@ -188,6 +190,7 @@ class Model {
   bool is_sorted_ = false;
   bool has_buffer_ = false;
   bool follows_limit_ = false;
+  bool has_max_ = false;
 };
 
 std::vector<std::string> WordsOf(const std::string& text) {
@@ -338,6 +341,17 @@ TEST(AggregatePipelineTest, OnlyTheFirstSortMovesBeforeALimit) {
               ElementsAre("a=5"));
   EXPECT_THAT(RowsOf("SORTBY 1 @a LIMIT 0 2 SORTBY 2 @a DESC", Countdown(5)),
               ElementsAre("a=2", "a=1"));
+}
+
+TEST(AggregatePipelineTest, TheLaterOfMaxAndLimitDecidesTheNumberOfRows) {
+  const std::pair<const char*, std::vector<std::string>> kCases[] = {
+      {"SORTBY 1 @a MAX 2 LIMIT 2 2", {"a=3", "a=4"}},
+      {"SORTBY 1 @a MAX 1 LIMIT 0 2", {"a=1", "a=2"}},
+      {"SORTBY 1 @a MAX 1 FILTER @a>1 LIMIT 0 3", {"a=2", "a=3"}},
+      {"SORTBY 1 @a MAX 1 LIMIT 0 2 LIMIT 1 5", {"a=2"}},
+      {"SORTBY 1 @a MAX 2 GROUPBY 1 @a LIMIT 0 5", {"a=1", "a=2"}},
+      {"LIMIT 2 1 SORTBY 1 @a MAX 2", {"a=3", "a=4"}}};
+  for (const auto& [steps, rows] : kCases) EXPECT_EQ(RowsOf(steps, Countdown(9)), rows) << steps;
 }
 
 TEST(AggregatePipelineTest, OnlyKeptRowsAreChargedAndTheirOutputPauses) {

@@ -25,6 +25,10 @@ std::string GeneratedAlias(std::string_view reducer, PlanParser::Words arguments
   return protocol::Lower(alias);
 }
 
+bool ArrangesRows(const Step& step) {
+  return !std::holds_alternative<ApplyStep>(step) && !std::holds_alternative<FilterStep>(step);
+}
+
 }  // namespace
 
 Result<bool> PlanParser::TakeStep(Words& words) {
@@ -133,9 +137,9 @@ Status PlanParser::ParseSort() {
           EscapeBytes(word) + "'");
     }
   }
+  std::uint64_t rows_max = 0;
   if (TakeIf("max")) {
-    ASSIGN_OR_RETURN(const std::uint64_t rows_max, TakeNumber("MAX"));
-    if (rows_max > 0) sort.rows_max = rows_max;
+    ASSIGN_OR_RETURN(rows_max, TakeNumber("MAX"));
   }
   // Clients send LIMIT and SORTBY in the order of their calls, and Redis sorts first. It refuses a
   // second SORTBY of the same rows, which stays in its place here.
@@ -146,6 +150,10 @@ Status PlanParser::ParseSort() {
   const bool follows_limit = !std::exchange(is_sorted_, true) && previous != steps.rend() &&
                              std::holds_alternative<LimitStep>(*previous);
   const auto limit = steps.rend() - previous - 1;
+  if (rows_max > 0) {
+    // In Redis, MAX and the count of LIMIT are one setting, so the later one replaces the other.
+    (follows_limit ? std::get<LimitStep>(*previous).count : sort.rows_max) = rows_max;
+  }
   steps.emplace_back(std::move(sort));
   if (follows_limit) std::rotate(steps.begin() + limit, steps.begin() + limit + 1, steps.end());
   return OkStatus();
@@ -154,6 +162,10 @@ Status PlanParser::ParseSort() {
 Status PlanParser::ParseLimit() {
   ASSIGN_OR_RETURN(const std::uint64_t offset, TakeNumber("LIMIT"));
   ASSIGN_OR_RETURN(const std::uint64_t count, TakeNumber("LIMIT"));
+  // The limit replaces the MAX of the sort before it.
+  const auto previous = std::find_if(plan_.steps.rbegin(), plan_.steps.rend(), ArrangesRows);
+  auto* const sort = previous != plan_.steps.rend() ? std::get_if<SortStep>(&*previous) : nullptr;
+  if (sort != nullptr && sort->rows_max != UINT64_MAX) sort->rows_max = offset + count;
   plan_.steps.emplace_back(LimitStep{offset, count});
   return OkStatus();
 }
