@@ -16,6 +16,7 @@
 #include "service/notify/key_events.h"
 #include "service/search/index_updates.h"
 #include "service/session/downloads.h"
+#include "service/session/query_cursors.h"
 #include "service/time_units.h"
 #include "service/write/wait.h"
 #include "types/body_keys.h"
@@ -307,7 +308,8 @@ std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
   if (!thread_.idle()) return now + interval;
   if (&shard_ == &service_.shard() && !service_.downloads->empty())
     thread_.Post([this] { service_.downloads->Sweep(); });
-  if (!shard_.held_snapshots.empty()) thread_.Post([this, now] { ReleaseUnusedSnapshots(now); });
+  if (!shard_.held_snapshots.empty() || !shard_.query_cursors->empty())
+    thread_.Post([this, now] { ReleaseUnusedSnapshots(now); });
   // The schedule lacks the writes of earlier processes and of other leaders.
   const bool has_led = std::exchange(leads_, sender_.leads());
   if (leads_ && !has_led) shard_.body_schedule.CheckNames({});
@@ -320,6 +322,7 @@ std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
 void Sweeper::ReleaseUnusedSnapshots(std::uint64_t now) {
   const std::uint64_t timeout = service_.settings.scan_timeout;
   shard_.held_snapshots.ReleaseUnused(now - std::min(now, timeout), shard_.db.Current().get());
+  shard_.query_cursors->CloseUnused(now, shard_.db.Current().get());
 }
 
 void Sweeper::RunRound(std::uint64_t now) {

@@ -11,7 +11,7 @@ Family SearchIndexFamily() {
   for (const char* name :
        {"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.INFO", "FT._LIST", "FT.ALIASADD",
         "FT.ALIASUPDATE", "FT.ALIASDEL", "FT.ALIASLIST", "FT.SEARCH", "FT.EXPLAIN", "FT.EXPLAINCLI",
-        "FT.PROFILE", "FT.TAGVALS", "FT.AGGREGATE"})
+        "FT.PROFILE", "FT.TAGVALS", "FT.AGGREGATE", "FT.CURSOR", "FT.HYBRID"})
     family.rows.push_back(Since(std::numeric_limits<int>::max(), {name}));
   // search_indexes_test.cc tests the rights for an index that exists.
   family.rights = {
@@ -30,6 +30,10 @@ Family SearchIndexFamily() {
       {"FT.EXPLAINCLI none *"},
       {"FT.PROFILE none SEARCH QUERY *"},
       {"FT.AGGREGATE none *"},
+      {"FT.CURSOR READ none 1"},
+      {"FT.CURSOR DEL none 1"},
+      {"FT.CURSOR HELP"},
+      {"FT.HYBRID none SEARCH * VSIM @v $v"},
   };
   return family;
 }

@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "base/strings.h"
+#include "tests/server/search/hybrid_questions.h"
 
 namespace beachdb::search_model {
 namespace {
@@ -120,6 +121,7 @@ void Checker::CompareThoroughly(const Index& index) {
 void Checker::CompareScores(const Index& index) {
   std::vector<Question> questions(4 * std::size_t{kQuestionsPerIndex});
   for (Question& question : questions) question = Question::ForScores(random_, index);
+  AddHybridQuestions(random_, index, questions);
   AskAndJudge(index.database, {&index}, {questions}, {});
 }
 

@@ -64,12 +64,12 @@ TEST(SearchModelTest, NoQuerySeesAnExpiredFieldBeforeItsCleanup) {
 }
 
 TEST(SearchModelTest, ScoresAgreeWithBruteForceInEveryOrder) {
-  RunHistories(
-      Topology::kServer, SampleSize(12, 6),
-      PartsOf("scores sorted_scores nearest_scores sorted_nearest_scores added_scores and "
-              "or not optional weight word phrase prefix fuzzy slop_attributes inkeys "
-              "BM25STD BM25 BM25STD.NORM BM25STD.TANH TFIDF TFIDF.DOCNORM DISMAX DOCSCORE"),
-      &History::PlayScores);
+  RunHistories(Topology::kServer, SampleSize(12, 6),
+               PartsOf("scores sorted_scores nearest_scores sorted_nearest_scores added_scores and "
+                       "or not optional weight word phrase prefix fuzzy slop_attributes inkeys "
+                       "BM25STD BM25 BM25STD.NORM BM25STD.TANH TFIDF TFIDF.DOCNORM DISMAX DOCSCORE "
+                       "hybrid_rrf hybrid_linear"),
+               &History::PlayScores);
 }
 
 TEST(SearchModelTest, AClusterAgreesWithBruteForceAcrossFailovers) {

@@ -92,6 +92,17 @@ SIM_TEST(SearchAlterTest, TheOldFieldsAnswerAtOnceAndANewOneWaits) {
   EXPECT_EQ(Ask(kOldField), kOldFieldReply) << "the documents must keep their order";
 }
 
+SIM_TEST(SearchAlterTest, ACursorOutlastsARebuildAndAHybridQueryWaitsForItsField) {
+  Ask(fmt::format("{}\n{}\nHSET d:9 v a", kCreate, kFill));
+  const std::string page = Ask("FT.AGGREGATE i @tag:{t7} LOAD 1 __key WITHCURSOR COUNT 2");
+  const std::string id = std::to_string(std::stoi(page.substr(page.rfind(' '))));
+  Ask("FT.ALTER i SCHEMA ADD v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2");
+  ExpectVersions(db(), 2);
+  EXPECT_THAT(Ask("FT.HYBRID i SEARCH none VSIM @v $q PARAMS 2 q a"), HasSubstr(R"("d:9")"));
+  ExpectVersions(db(), 1);
+  EXPECT_EQ(Ask("FT.CURSOR READ i " + id), R"([[3 ["__key" "d:7"]] 0])");
+}
+
 SIM_TEST(SearchAlterTest, BothVersionsFollowTheWritesAcrossAPowerCutAndAFurtherAlteration) {
   Ask(fmt::format("{}\n{}\n{}", kCreate, kFill, kAlter));
   EXPECT_EQ(Ask("DEL d:1007\nHSET d:0 tag t7\nHSET d:507 m junk\nPEXPIRE d:1 1"), "1, 1, 0, 1");

@@ -60,6 +60,7 @@ const std::map<Cost, std::string> kRows = {
      // search_queries_test.cc tests the slices of a query.
      "FT.TAGVALS i f|"
      "FT.SEARCH i *|FT.EXPLAIN i *|FT.EXPLAINCLI i *|FT.PROFILE i SEARCH QUERY *|FT.AGGREGATE i *|"
+     "FT.CURSOR DEL i 1|FT.HYBRID i SEARCH * VSIM @v $v|"
      // SYNC reads its snapshot on a thread of its own.
      "REPLCONF capa eof rdb-only 1;SYNC|REPLCONF capa eof|PSYNC ? -1|"
      // These run in the pool for maintenance, which only administrators can use.

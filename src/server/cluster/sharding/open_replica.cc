@@ -4,6 +4,7 @@
 #include "beachdb/db.h"
 #include "replication/shards/shard_changes.h"
 #include "server_base/data_directory.h"
+#include "service/session/query_cursors.h"
 #include "service/time_units.h"
 #include "sharding/backup_job.h"
 
@@ -34,12 +35,14 @@ void OpenReplica::Stop() {
 
 Status OpenReplica::CloseDatabase() const {
   shard().held_snapshots.ReleaseUnused(service::kForever, nullptr);
+  shard().query_cursors->CloseUnused(service::kForever, nullptr);
   shard().indexing_pass.End();
   return shard().db.Current()->Close();
 }
 
 bool OpenReplica::Release() {
   shard().held_snapshots.ReleaseUnused(service::kForever, nullptr);
+  shard().query_cursors->CloseUnused(service::kForever, nullptr);
   shard().indexing_pass.End();
   // Each copy adds one owner, and orders this thread after those that have released theirs.
   const std::shared_ptr<Db> db = shard().db.Current();

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "service/errors.h"
@@ -277,6 +278,18 @@ bool Call::ShouldYield() {
   if (evaluator_.place_.waiting == nullptr || *evaluator_.place_.waiting > 0) return true;
   evaluator_.BeginSlice();
   return false;
+}
+
+ReadPoint Call::TakeReadPoint() {
+  return {db(), std::exchange(evaluator_.snapshot_, std::nullopt), evaluator_.now_ms_};
+}
+
+void Call::ReadAt(ReadPoint point) {
+  CHECK(point.db == db());
+  evaluator_.snapshot_ = std::move(point.snapshot);
+  evaluator_.now_ms_ = point.now_ms;
+  // The command must not wait for a time to be logged, because it would then run again.
+  if (evaluator_.logged_ms_ != 0) evaluator_.logged_ms_ = point.now_ms;
 }
 
 Status Call::ForEachKey(Result<bool> (*visit)(Call&, std::size_t),

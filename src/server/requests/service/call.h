@@ -82,6 +82,11 @@ class Call {
   // Returns whether the running Task should return now, so that the thread can serve other
   // connections.
   bool ShouldYield();
+  // TakeReadPoint ends the command's reads, and returns the state that they have seen. ReadAt lets
+  // a later command on the same database continue there. REQUIRES: the command has Route::kScan and
+  // the flag kReadsBodies, and runs outside a turn.
+  ReadPoint TakeReadPoint();
+  void ReadAt(ReadPoint point);
   // Call this before an operation whose cost cannot be limited. Returns OK if the command is
   // already running in the thread pool for such operations (WorkClass::kUnbounded). Otherwise it
   // returns an error that the handler must return, and the server then runs the command again in

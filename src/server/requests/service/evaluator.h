@@ -73,6 +73,13 @@ struct Suspension {
   std::size_t reply_mark = 0;
 };
 
+// The state of the data and the time that a read sees. A cursor keeps them between its pages.
+struct ReadPoint {
+  std::shared_ptr<Db> db;
+  std::optional<Snapshot> snapshot;
+  std::uint64_t now_ms = 0;
+};
+
 // Returns whether the pipeline need not wait any longer for the end of a postponement, or for the
 // cluster to log a time (see Pipeline::evaluation). In the latter case it asks for that time.
 bool HasReachedAwaitedTime(Pipeline& pipeline);

@@ -297,8 +297,8 @@ constexpr Setting kSettings[] = {
              "Time after which the server closes an idle connection, unless the client is a "
              "subscriber. The value 0 disables this timeout."),
     Duration("scan-timeout", &Settings::scan_timeout, kMillisecond,
-             "Time after which the server closes an open scan (BEACH.OPEN) or download "
-             "(BEACH.DOWNLOAD) from which the client has fetched nothing."),
+             "Time after which the server closes an open scan (BEACH.OPEN), cursor (FT.CURSOR) or "
+             "download (BEACH.DOWNLOAD) from which the client has fetched nothing."),
     Duration("drain-time", &Settings::drain_time, 0,
              "Time for which the server keeps serving after SIGTERM while /ready reports 503, so "
              "that a load balancer can stop sending it clients."),

@@ -7,6 +7,7 @@
 #include "service/jobs/shard_jobs.h"
 #include "service/keyspace.h"
 #include "service/service.h"
+#include "service/session/query_cursors.h"
 
 namespace beachdb::service {
 namespace {
@@ -40,7 +41,8 @@ Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_direct
       jobs(std::make_unique<ShardJobs>(*this)),
       cache(std::make_unique<BoundedCache>(*this)),
       db(service.environment.file_system(), directory, engine,
-         [this](Db& opened) { return Attach(*this, opened); }) {}
+         [this](Db& opened) { return Attach(*this, opened); }),
+      query_cursors(std::make_unique<QueryCursors>()) {}
 
 Shard::~Shard() = default;
 

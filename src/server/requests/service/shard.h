@@ -36,6 +36,7 @@ namespace beachdb::service {
 
 class BoundedCache;
 class IndexCache;
+class QueryCursors;
 class ScriptRuntime;
 class ShardJobs;
 struct Service;
@@ -129,6 +130,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   std::shared_ptr<ScriptRuntime> scripts;
   ServedDb db;
   HeldSnapshots held_snapshots;
+  const std::unique_ptr<QueryCursors> query_cursors;
   IndexingPass indexing_pass;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "search/source.h"
 
@@ -18,6 +19,12 @@ Result<std::vector<Selector>> SelectInputs(const Plan& plan, const Schema& schem
     ASSIGN_OR_RETURN(selectors[i], Selector::Of(schema, input.identifier));
   }
   return selectors;
+}
+
+Result<std::string_view> FindParameter(const QueryOptions& options, std::string_view name) {
+  const auto found = options.parameters.find(name);
+  if (found != options.parameters.end()) return found->second;
+  return InvalidQuery("No such parameter `" + EscapeBytes(name) + "`: add it to PARAMS");
 }
 
 Loader::Loader(QueryContext& context, const Plan& plan, std::vector<Selector> selectors,

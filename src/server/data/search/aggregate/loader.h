@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "beachdb/result.h"
@@ -32,6 +33,9 @@ class QueryMeter final : public Meter {
 // Returns a selector for each input of the plan, or kInvalidArgument if a path is malformed.
 Result<std::vector<Selector>> SelectInputs(const Plan& plan, const Schema& schema);
 
+// Returns the value that PARAMS gives to a name, or kInvalidArgument.
+Result<std::string_view> FindParameter(const QueryOptions& options, std::string_view name);
+
 // Reads the inputs of a plan for one match after another.
 // Lifetime: the context, the plan and the meter must outlive the loader.
 class Loader {
@@ -42,6 +46,8 @@ class Loader {
   // Returns the row of a match. It can pause between two inputs, because each may read a large
   // document. It then returns nullopt, and must get the same match in the next slice.
   Result<std::optional<Values>> Load(const Match& match);
+  // Forgets the match that Load has failed to read, so that it can continue with another one.
+  void SkipMatch() { next_input_ = 0; }
 
  private:
   Result<Value> Read(const Input& input, const Selector& selector, const Match& match);

@@ -172,13 +172,14 @@ Status Pipeline::Push(Values row) {
 }
 
 Result<bool> Pipeline::Finish() {
+  is_pausing_ = false;
   for (; finished_stages_ < stages_.size(); ++finished_stages_) {
     Buffer* const buffer = stages_[finished_stages_].buffer.get();
     while (buffer != nullptr) {
       ASSIGN_OR_RETURN(std::optional<Values> row, buffer->Take());
       if (!row) break;
       RETURN_IF_ERROR(Run(std::move(*row), finished_stages_ + 1));
-      if (meter_.ShouldYield()) return false;
+      if (is_pausing_ || meter_.ShouldYield()) return false;
     }
   }
   return true;

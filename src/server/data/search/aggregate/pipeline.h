@@ -34,8 +34,11 @@ class Pipeline {
   // Returns whether a LIMIT has all its rows, so that further matches cannot change the result.
   // LIMIT with a count of 0 asks for the total, and is never satisfied.
   bool is_satisfied() const { return is_satisfied_; }
-  // Returns true when the sink has got all rows, or false if the meter asks for a pause.
+  // Returns true when the sink has got all rows, or false if the meter or the sink asks for a
+  // pause.
   Result<bool> Finish();
+  // The sink may call this function, so that Finish returns after the present row.
+  void Pause() { is_pausing_ = true; }
 
   // Returns the number of pushed rows, or of the last GROUPBY's groups, less those that a later
   // FILTER has dropped.
@@ -61,6 +64,7 @@ class Pipeline {
   std::size_t finished_stages_ = 0;
   std::uint64_t total_ = 0;
   bool is_satisfied_ = false;
+  bool is_pausing_ = false;
 };
 
 }  // namespace beachdb::search::aggregate

@@ -233,7 +233,23 @@ Slot PlanParser::NewSlot() {
   return static_cast<Slot>(width++);
 }
 
+Status PlanParser::AddHybridDefaults() {
+  constexpr std::uint64_t kRows = 10;
+  if (!last_group_ && !loads_all_ && std::ranges::none_of(plan_.inputs, &Input::is_loaded)) {
+    for (const std::string_view name : {kKeyProperty, kScoreProperty})
+      RETURN_IF_ERROR(FindProperty(name));
+  }
+  const auto limits_rows = [](const Step& step) {
+    const auto* const sort = std::get_if<SortStep>(&step);
+    return sort != nullptr ? sort->rows_max != UINT64_MAX : std::holds_alternative<LimitStep>(step);
+  };
+  if (std::ranges::none_of(std::span(plan_.steps).subspan(last_group_.value_or(0)), limits_rows))
+    plan_.steps.emplace_back(LimitStep{0, kRows});
+  return OkStatus();
+}
+
 Result<Plan> PlanParser::Finish(const Query& query) && {
+  if (query.is_hybrid) RETURN_IF_ERROR(AddHybridDefaults());
   if (!last_group_) {
     // The distances and the score come first in each row of the result.
     std::vector<std::string> leading(query.distances.begin(), query.distances.end());
@@ -263,7 +279,7 @@ Status PlanParser::Resolve(Input& input, const Query& query) const {
   if (distance != query.distances.end()) {
     input.kind = Input::Kind::kDistance;
     input.number = static_cast<std::size_t>(distance - query.distances.begin());
-  } else if (name == kScoreProperty && query.adds_scores) {
+  } else if (name == kScoreProperty && (query.adds_scores || query.is_hybrid)) {
     input.kind = Input::Kind::kScore;
   } else if (name == kKeyProperty) {
     input.kind = Input::Kind::kKey;

@@ -100,6 +100,9 @@ class PlanParser final : private Scope {
     const Schema& schema;
     std::span<const std::string> distances = {};  // their names
     bool adds_scores = false;
+    // If true, the matches have scores, and the defaults are those of FT.HYBRID: the result has ten
+    // rows, which show their keys and scores.
+    bool is_hybrid = false;
   };
   Result<Plan> Finish(const Query& query) &&;
 
@@ -124,6 +127,7 @@ class PlanParser final : private Scope {
   Slot Define(std::string_view name);
   Slot NewSlot();
   Status Resolve(Input& input, const Query& query) const;
+  Status AddHybridDefaults();
   void BoundSorts();
 
   Words words_;

@@ -25,6 +25,10 @@ Error VanishedDocument() {
 
 }  // namespace
 
+bool IsVanishedDocument(const Error& error) {
+  return error.message() == VanishedDocument().message();
+}
+
 Result<Selector> Selector::Of(const Schema& schema, std::string_view name) {
   Selector selector{schema.FindField(name), {}, {}};
   selector.identifier = selector.field ? schema.fields[*selector.field].identifier : name;

@@ -46,6 +46,9 @@ struct Loaded {
   bool is_json = false;   // It is true for an array or an object.
 };
 
+// Returns whether a Document has failed because its key no longer exists.
+bool IsVanishedDocument(const Error& error);
+
 // Get one from QueryContext::Read. A function that needs the document returns TRYAGAIN if that has
 // vanished, so that no result silently lacks a match.
 class Document {

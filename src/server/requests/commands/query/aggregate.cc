@@ -1,23 +1,14 @@
 #include "commands/query/aggregate.h"
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <optional>
-#include <set>
-#include <span>
-#include <string>
-#include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "search/aggregate/loader.h"
-#include "search/aggregate/pipeline.h"
-#include "search/aggregate/plan.h"
-#include "search/query/matches.h"
-#include "search/source.h"
+#include "commands/query/cursors.h"
+#include "commands/query/row_task.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
@@ -29,19 +20,9 @@ struct AggregateOptions {
   search::QueryOptions query;
   aggregate::PlanParser steps;
   bool adds_scores = false;
-  bool has_cursor = false;
+  bool counts_all_matches = false;
+  std::optional<CursorOptions> cursor;
 };
-
-// The reply has all rows, so the size and the lifetime of the cursor have no effect.
-Status SkipCursorOptions(search::Words& rest) {
-  while (search::TakeKeyword(rest, "count") || search::TakeKeyword(rest, "maxidle")) {
-    ASSIGN_OR_RETURN(const std::string_view number, search::TakeValue(rest, "WITHCURSOR"));
-    // redis-py sends MAXIDLE with a fraction.
-    if (search::ParseFieldNumber(number).value_or(-1) < 0)
-      return InvalidArgument("COUNT and MAXIDLE of WITHCURSOR take a number of at least 0");
-  }
-  return OkStatus();
-}
 
 Status ParseAggregateOptions(search::Words rest, AggregateOptions& options) {
   search::Words scorer;
@@ -52,8 +33,11 @@ Status ParseAggregateOptions(search::Words rest, AggregateOptions& options) {
     } else if (search::TakeKeyword(rest, "addscores")) {
       options.adds_scores = true;
     } else if (search::TakeKeyword(rest, "withcursor")) {
-      options.has_cursor = true;
-      RETURN_IF_ERROR(SkipCursorOptions(rest));
+      ASSIGN_OR_RETURN(options.cursor, CursorOptions::Take(rest));
+    } else if (search::TakeKeyword(rest, "withcount")) {
+      options.counts_all_matches = true;
+    } else if (search::TakeKeyword(rest, "withoutcount")) {
+      options.counts_all_matches = false;
     } else {
       ASSIGN_OR_RETURN(const bool is_step, options.steps.TakeStep(rest));
       if (is_step) continue;
@@ -68,155 +52,70 @@ Status ParseAggregateOptions(search::Words rest, AggregateOptions& options) {
   return OkStatus();
 }
 
-// Everything that an aggregation needs besides its query.
-struct Aggregation {
-  aggregate::Plan plan;
-  std::vector<search::Selector> selectors = {};
-  std::vector<std::string_view> parameters = {};
-  std::size_t plan_bytes = 0;
-  search::Matches::Scores scores = search::Matches::Scores::kOmit;
-  bool has_cursor = false;
-};
-
-Result<Aggregation> PrepareAggregation(AggregateOptions options, const OpenedQuery& opened) {
-  const std::size_t plan_bytes = options.steps.bytes() * aggregate::PlanParser::kCostPerByte;
-  const search::Schema& schema = opened.index.schema;
-  ASSIGN_OR_RETURN(
-      aggregate::Plan plan,
-      std::move(options.steps).Finish({schema, opened.query.distance_names, options.adds_scores}));
-  Aggregation aggregation = {
-      .plan = std::move(plan), .plan_bytes = plan_bytes, .has_cursor = options.has_cursor};
-  if (options.adds_scores) aggregation.scores = search::Matches::Scores::kCompute;
-  ASSIGN_OR_RETURN(aggregation.selectors, aggregate::SelectInputs(aggregation.plan, schema));
-  for (const std::string& name : aggregation.plan.parameters) {
-    const auto found = options.query.parameters.find(name);
-    if (found == options.query.parameters.end())
-      return InvalidArgument("No such parameter `" + EscapeBytes(name) + "`: add it to PARAMS");
-    aggregation.parameters.push_back(found->second);
-  }
-  return aggregation;
-}
-
-void ReplyAggregateValue(protocol::Reply& reply, const aggregate::Value& value) {
-  using Kind = aggregate::Value::Kind;
-  if (value.kind() == Kind::kList) reply.Array(value.elements().size());
-  for (const aggregate::Value& element : value.elements()) {
-    if (reply.overflowed()) return;
-    if (element.kind() == Kind::kText) {
-      reply.Bytes(element.text());
-    } else if (element.kind() == Kind::kNumber) {
-      reply.Bytes(aggregate::FormatNumber(element.number()));
-    } else {
-      reply.Null();
-    }
-  }
-}
-
-// Writes each row as soon as it leaves the pipeline, and inserts the head of the reply last.
-class AggregateTask final : public QueryTask {
+class AggregateTask final : public RowTask {
  public:
-  AggregateTask(Call& call, OpenedQuery opened, Aggregation aggregation)
-      : QueryTask(call, std::move(opened)),
-        job_(std::move(aggregation)),
-        meter_(context()),
-        matches_(context(), query(), job_.scores),
-        loader_(context(), job_.plan, std::move(job_.selectors), meter_) {}
+  AggregateTask(Call& call, OpenedQuery opened, RowSteps steps, search::Matches::Scores scores)
+      : RowTask(call, std::move(opened), std::move(steps)), matches_(context(), query(), scores) {}
 
  private:
-  Result<bool> Continue(Call& call) override {
-    reply_ = &call.reply;
-    if (!pipeline_) RETURN_IF_ERROR(Begin(call));
-    while (!has_all_matches_) {
-      ASSIGN_OR_RETURN(const bool has_advanced, Advance());
-      if (!has_advanced || context().ShouldYield()) return false;
-    }
-    ASSIGN_OR_RETURN(const bool is_done, pipeline_->Finish());
-    if (is_done) CompleteReply();
-    return is_done;
+  static bool HasMaps(const protocol::Reply& reply) {
+    return reply.dialect() != protocol::Dialect::kResp2;
   }
 
-  Status Begin(Call& call) {
-    RETURN_IF_ERROR(context().Hold(job_.plan_bytes));
-    aggregate::Values parameters;
-    for (const std::string_view text : job_.parameters) {
-      RETURN_IF_ERROR(context().Spend(text.size()));
-      ASSIGN_OR_RETURN(parameters.emplace_back(), aggregate::Value::Text(meter_, text));
-    }
-    if (job_.plan.document)
-      for (const aggregate::Column& column : job_.plan.columns) column_names_.insert(column.name);
-    pipeline_.emplace(job_.plan, std::move(parameters), meter_, call.records().random().Next(),
-                      [this](const aggregate::Values& row) { return ReplyRow(row); });
-    mark_ = reply_->mark();
-    return OkStatus();
+  Result<search::Matches::Step> NextMatch() override { return matches_.Next(); }
+  const search::Match& match() const override { return matches_.match(); }
+
+  void BeginRow(protocol::Reply& reply) override {
+    if (HasMaps(reply)) reply.Map(2).Word("extra_attributes");
+  }
+  void EndRow(protocol::Reply& reply) override {
+    if (HasMaps(reply)) reply.Word("values").Array(0);
   }
 
-  // Pushes the next match, or finds that there is none. Returns false if the slice is over.
-  Result<bool> Advance() {
-    if (!is_loading_) {
-      ASSIGN_OR_RETURN(const search::Matches::Step step, matches_.Next());
-      has_all_matches_ = step == search::Matches::Step::kEnd;
-      if (step != search::Matches::Step::kMatch) return has_all_matches_;
-    }
-    ASSIGN_OR_RETURN(std::optional<aggregate::Values> row, loader_.Load(matches_.match()));
-    is_loading_ = !row;
-    if (is_loading_) return false;
-    RETURN_IF_ERROR(pipeline_->Push(std::move(*row)));
-    has_all_matches_ = pipeline_->is_satisfied();
-    return true;
-  }
-
-  bool replies_with_maps() const { return reply_->dialect() != protocol::Dialect::kResp2; }
-
-  Status ReplyRow(const aggregate::Values& row) {
-    protocol::Reply& reply = *reply_;
-    if (replies_with_maps()) reply.Map(2).Word("extra_attributes");
-    const std::size_t mark = reply.mark();
-    std::size_t pairs = 0;
-    const auto write = [&](std::string_view name, const aggregate::Value& value) {
-      ReplyAggregateValue(reply.Bytes(name), value);
-      ++pairs;
-    };
-    for (const auto& [name, slot] : job_.plan.columns)
-      if (row[slot].kind() != aggregate::Value::Kind::kMissing) write(name, row[slot]);
-    if (job_.plan.document) {
-      const std::span<const aggregate::Value> stored = row[*job_.plan.document].elements();
-      for (std::size_t i = 0; i < stored.size(); i += 2)
-        if (!column_names_.contains(stored[i].text())) write(stored[i].text(), stored[i + 1]);
-    }
-    EncloseMapSince(reply, mark, pairs);
-    if (replies_with_maps()) reply.Word("values").Array(0);
-    ++rows_;
-    return context().Spend(pairs * kEntryWork);
-  }
-
-  void CompleteReply() {
-    protocol::Reply& reply = *reply_;
-    const auto total = static_cast<std::int64_t>(pipeline_->total());
-    if (replies_with_maps()) reply.Word("total_results").Integer(total).Word("warning").Array(0);
-    if (job_.has_cursor) reply.Integer(0);
+  void CompleteReply(Call& call, const Page& page) override {
+    protocol::Reply& reply = call.reply;
+    if (HasMaps(reply)) reply.Word("total_results").Integer(page.total).Word("warning").Array(0);
     const std::size_t head = reply.mark();
-    if (job_.has_cursor) reply.Array(2);
-    if (replies_with_maps()) {
+    if (HasMaps(reply)) {
       reply.Map(5).Word("attributes").Array(0).Word("format").Word("STRING");
-      reply.Word("results").Array(rows_);
+      reply.Word("results").Array(page.rows);
     } else {
-      reply.Array(1 + rows_).Integer(total);
+      reply.Array(1 + page.rows).Integer(page.total);
     }
-    reply.MoveBefore(mark_, head);
+    reply.MoveBefore(page.mark, head);
   }
 
-  Aggregation job_;
-  aggregate::QueryMeter meter_;
   search::Matches matches_;
-  aggregate::Loader loader_;
-  std::optional<aggregate::Pipeline> pipeline_;
-  std::set<std::string_view> column_names_;  // They hide the fields of LOAD * with the same names.
-  protocol::Reply* reply_ = nullptr;         // of the present slice
-  std::size_t mark_ = 0;
-  std::size_t rows_ = 0;
-  bool is_loading_ = false;
-  bool has_all_matches_ = false;
 };
+
+Result<std::unique_ptr<RowTask>> NewAggregateTask(Call& call, AggregateOptions options,
+                                                  OpenedQuery opened) {
+  using enum search::Matches::Scores;
+  ASSIGN_OR_RETURN(
+      RowSteps steps,
+      RowSteps::Prepare(std::move(options.steps),
+                        {opened.index.schema, opened.query.distance_names, options.adds_scores},
+                        options.query));
+  steps.counts_all_matches = options.counts_all_matches;
+  // The first page must know the total, so a sort without keys holds all rows back.
+  if (options.counts_all_matches && options.cursor)
+    steps.plan.steps.emplace_back(aggregate::SortStep());
+  return std::unique_ptr<RowTask>(std::make_unique<AggregateTask>(
+      call, std::move(opened), std::move(steps), options.adds_scores ? kCompute : kOmit));
+}
+
+// The cursor outlives the command, so the options are parsed again from its copy of the arguments.
+Status OpenCursor(Call& call, const CursorOptions& cursor_options) {
+  ASSIGN_OR_RETURN(std::unique_ptr<RowCursor> cursor, RowCursor::New(call, cursor_options));
+  const QueryRequest request = QueryRequest::Of(cursor->args);
+  AggregateOptions options;
+  RETURN_IF_ERROR(ParseAggregateOptions(request.options, options));
+  ASSIGN_OR_RETURN(std::optional<OpenedQuery> opened, OpenQuery(call, request, options.query));
+  if (!opened) return OkStatus();
+  RETURN_IF_ERROR(cursor->Adopt(*opened));
+  ASSIGN_OR_RETURN(cursor->task, NewAggregateTask(call, std::move(options), std::move(*opened)));
+  return ReplyPage(call, std::move(cursor));
+}
 
 }  // namespace
 
@@ -224,11 +123,20 @@ Status RunAggregate(Call& call, const QueryRequest& request) {
   AggregateOptions options;
   RETURN_IF_ERROR(ParseAggregateOptions(request.options, options));
   RETURN_IF_ERROR(call.Spend(options.steps.bytes() * aggregate::PlanParser::kCostPerByte));
+  const std::optional<CursorOptions> cursor = std::exchange(options.cursor, std::nullopt);
+  if (cursor && request.is_profiled)
+    return InvalidArgument("FT.PROFILE does not support cursors: omit WITHCURSOR");
+  if (cursor && !call.in_turn()) return OpenCursor(call, *cursor);
   ASSIGN_OR_RETURN(std::optional<OpenedQuery> opened, OpenQuery(call, request, options.query));
   if (!opened) return OkStatus();
-  ASSIGN_OR_RETURN(Aggregation aggregation, PrepareAggregation(std::move(options), *opened));
-  return call.RunInSlices(
-      std::make_unique<AggregateTask>(call, std::move(*opened), std::move(aggregation)));
+  ASSIGN_OR_RETURN(std::unique_ptr<RowTask> task,
+                   NewAggregateTask(call, std::move(options), std::move(*opened)));
+  if (!cursor) return call.RunInSlices(std::move(task));
+  // A transaction or script reads uncommitted writes, which no snapshot can keep. Its task never
+  // pauses, and writes all rows as one page.
+  call.reply.Array(2);
+  RETURN_IF_ERROR(call.RunInSlices(std::move(task)));
+  return call.ReplyInteger(0);
 }
 
 }  // namespace beachdb::service

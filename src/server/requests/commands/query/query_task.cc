@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
@@ -31,13 +32,16 @@ void ReplyAccounts(protocol::Reply& reply, const std::deque<search::Account>& ac
 
 }  // namespace
 
+std::uint64_t ParseWorkOf(std::string_view query) {
+  constexpr std::uint64_t kWorkPerByte = 16;
+  return kWorkPerByte * std::min(query.size(), search::kQueryBytesMax);
+}
+
 Result<std::optional<OpenedQuery>> OpenQuery(Call& call, const QueryRequest& request,
                                              const search::QueryOptions& options) {
-  constexpr std::uint64_t kParseWorkPerByte = 16;
   ASSIGN_OR_RETURN(std::optional<search::Index> index, OpenCompleteIndex(call, request.index));
   if (!index) return std::optional<OpenedQuery>();
-  RETURN_IF_ERROR(
-      call.Spend(kParseWorkPerByte * std::min(request.text.size(), search::kQueryBytesMax)));
+  RETURN_IF_ERROR(call.Spend(ParseWorkOf(request.text)));
   Result<search::Query> query = search::Query::Parse(request.text, index->schema, options);
   if (!query.ok()) {
     RETURN_IF_ERROR(AwaitUnbuiltField(call, query.error()));
@@ -90,7 +94,7 @@ class QueryTask::Slice final : public search::TimeSlice {
 };
 
 QueryTask::QueryTask(Call& call, OpenedQuery opened)
-    : charge_(call.service.memory, call.pipeline.charge().owner()),
+    : charge_(NewQueryCharge(call, opened.memory_kind)),
       context_(std::move(opened.index), opened.is_explained
                                             ? search::QueryContext::Purpose::kExplain
                                             : search::QueryContext::Purpose::kRun),
@@ -127,15 +131,26 @@ Status QueryTask::CheckTimeout(const Call& call) const {
       timeout_ms_));
 }
 
-void QueryTask::ReplyProfile(Call& call) const {
+std::string QueryTask::FormatElapsedMs(const Call& call) const {
   const auto nanos = static_cast<double>(call.service.clock.MonotonicNanos() - started_at_);
+  return fmt::format("{:.3f}", nanos / kMillisecond);
+}
+
+void QueryTask::ReplyProfile(Call& call) const {
   protocol::Reply& reply = call.reply;
   reply.Map(2).Word("Shards").Array(1).Map(4);
-  reply.Word("Total profile time").Double(fmt::format("{:.3f}", nanos / kMillisecond));
+  reply.Word("Total profile time").Double(FormatElapsedMs(call));
   reply.Word("Time slices").Integer(static_cast<std::int64_t>(slices_));
   ReplyAccounts(reply.Word("Iterators profile"), context_.clauses());
   ReplyAccounts(reply.Word("Result processors profile"), context_.phases());
   reply.Word("Coordinator").Map(0);
+}
+
+Charge NewQueryCharge(Call& call, Charge::Kind kind) {
+  std::shared_ptr<ConnectionMemory> owner = call.pipeline.charge().owner();
+  if (owner == nullptr && kind == Charge::Kind::kRetained)
+    owner = std::make_shared<ConnectionMemory>();
+  return Charge(call.service.memory, std::move(owner), kind);
 }
 
 void EncloseMapSince(protocol::Reply& reply, std::size_t mark, std::size_t count) {

@@ -1,10 +1,11 @@
-// The part that FT.SEARCH and FT.AGGREGATE share: opening the index, running in time slices, and
+// The part that all queries share: opening the index, running in time slices, and
 // reporting to FT.PROFILE. A handler parses its options, calls OpenQuery, and runs its QueryTask.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "search/query/context.h"
@@ -17,9 +18,8 @@ namespace beachdb::service {
 // The arguments of a query, which FT.PROFILE has at other positions.
 struct QueryRequest {
   // Returns those of `COMMAND index query [option ...]`.
-  static QueryRequest Of(const Call& call) {
-    return {call.args[1], call.args[2], call.args.subspan(3)};
-  }
+  static QueryRequest Of(Arguments args) { return {args[1], args[2], args.subspan(3)}; }
+  static QueryRequest Of(const Call& call) { return Of(call.args); }
 
   std::string_view index;
   std::string_view text;
@@ -33,7 +33,11 @@ struct OpenedQuery {
   std::uint64_t timeout_ms = 0;
   bool is_profiled = false;
   bool is_explained = is_profiled;  // If true, the accounts describe their methods.
+  Charge::Kind memory_kind = Charge::Kind::kTransient;
 };
+
+// Returns the work of parsing the text of a query.
+std::uint64_t ParseWorkOf(std::string_view query);
 
 // Opens the index and parses the query. If it returns nullopt, the command has been postponed until
 // the backfill has advanced, and the handler must return OK at once.
@@ -55,6 +59,9 @@ class QueryTask : public Task {
 
   search::QueryContext& context() { return context_; }
   const search::Query& query() const { return query_; }
+  // Lets TIMEOUT and FormatElapsedMs count from now.
+  void RestartClock(const Call& call) { started_at_ = call.service.clock.MonotonicNanos(); }
+  std::string FormatElapsedMs(const Call& call) const;
 
  private:
   class Slice;
@@ -66,10 +73,14 @@ class QueryTask : public Task {
   search::QueryContext context_;
   const search::Query query_;
   const std::uint64_t timeout_ms_;
-  const std::uint64_t started_at_;
+  std::uint64_t started_at_;
   const bool reports_profile_;
   std::uint64_t slices_ = 0;
 };
+
+// Returns a charge on the client's connection. Retained memory needs an owner, so it gets one of
+// its own if the command has no connection.
+Charge NewQueryCharge(Call& call, Charge::Kind kind);
 
 // Turns the `count` pairs that were written since `mark` into a map.
 void EncloseMapSince(protocol::Reply& reply, std::size_t mark, std::size_t count);

@@ -2,6 +2,8 @@
 #include "commands/table.h"
 
 #include "commands/query/aggregate.h"
+#include "commands/query/cursors.h"
+#include "commands/query/hybrid.h"
 #include "commands/query/search.h"
 #include "commands/query/tag_values.h"
 #include "service/call.h"
@@ -51,10 +53,24 @@ std::span<const CommandRow> QueryCommands() {
        {.syntax = "index query [VERBATIM] [ADDSCORES] [SCORER scorer] [LOAD count field ...] "
                   "[GROUPBY count property ... [REDUCE reducer count argument ... [AS name]]] "
                   "[APPLY expression AS name] [FILTER expression] [SORTBY count property ... [MAX "
-                  "rows]] [LIMIT offset count] [WITHCURSOR] [TIMEOUT milliseconds] [PARAMS count "
+                  "rows]] [LIMIT offset count] [WITHCOUNT] [WITHCURSOR [COUNT rows] [MAXIDLE "
+                  "milliseconds]] [TIMEOUT milliseconds] [PARAMS count "
                   "name value ...] [DIALECT dialect]",
         .summary = "Groups, transforms and sorts the documents that match a query.",
         .cost = "O(p + b + m log m) for p postings read, b bytes of loaded documents and m matches",
+        .flags = kDocReads}},
+      {{.name = "ft.cursor", .arity = -2, .route = kScan, .run = RunCursor, .flags = kReadsBodies},
+       {.syntax = "subcommand",
+        .summary = "Reads or closes a cursor of FT.AGGREGATE.",
+        .cost = "Depends on the subcommand",
+        .flags = kDocReads}},
+      {{.name = "ft.hybrid", .arity = -7, .route = kScan, .run = RunHybrid, .flags = kFlags},
+       {.syntax = "index SEARCH query [SCORER scorer] [YIELD_SCORE_AS name] VSIM field parameter "
+                  "[KNN count option ...|RANGE count option ...] [FILTER query] [YIELD_SCORE_AS "
+                  "name] [COMBINE RRF|LINEAR count option ...] [step ...] [TIMEOUT milliseconds] "
+                  "PARAMS count name value ...",
+        .summary = "Merges the best matches of a text query and of a vector query.",
+        .cost = kQueryCost,
         .flags = kDocReads}},
       {{.name = "ft.tagvals", .arity = 3, .route = kScan, .run = FtTagVals, .flags = kFlags},
        {.syntax = "index field",

@@ -1,6 +1,8 @@
 // The commands that describe indexes. Frameworks rebuild their schemas from FT.INFO, so its fields
-// have the names and the order that Redis gives them.
+// have the names that Redis gives them. node-redis 4 reads the fields by their positions in
+// RediSearch 2.4, so all those fields are present, and any others follow them.
 #include <algorithm>
+#include <initializer_list>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +13,7 @@
 #include "protocol/double_text.h"
 #include "protocol/words.h"
 #include "service/search/index_updates.h"
+#include "service/session/query_cursors.h"
 
 namespace beachdb::service::indexes {
 namespace {
@@ -18,6 +21,8 @@ namespace {
 using protocol::DoubleText;
 using protocol::Reply;
 using search::FieldType;
+
+constexpr std::uint64_t kBytesPerMegabyte = 1u << 20;
 
 template <typename Words>
 void WriteWords(const Words& words, Reply& reply) {
@@ -85,6 +90,43 @@ void WriteFailures(const search::Failures& failures, Reply& reply) {
   reply.Bytes("last indexing error key").Bytes(has_failed ? failures.last_key : "N/A");
 }
 
+// Writes statistics of Redis's data structures, which have no counterpart here.
+void WriteZeros(std::initializer_list<std::string_view> names, Reply& reply) {
+  for (const std::string_view name : names) reply.Bytes(name).Double("0");
+}
+
+void WriteRatio(std::string_view name, std::uint64_t dividend, std::uint64_t divisor,
+                Reply& reply) {
+  const double ratio =
+      divisor == 0 ? 0 : static_cast<double>(dividend) / static_cast<double>(divisor);
+  reply.Bytes(name).Double(DoubleText(ratio).view());
+}
+
+// Writes 15 fields, from num_docs to offset_bits_per_record_avg.
+void WriteSizes(const search::Counters& counters, std::uint64_t bytes, Reply& reply) {
+  reply.Bytes("num_docs").Integer(counters.documents);
+  reply.Bytes("max_doc_id").Integer(counters.last_document);
+  reply.Bytes("num_terms").Integer(0);
+  reply.Bytes("num_records").Integer(counters.postings);
+  WriteRatio("inverted_sz_mb", bytes, kBytesPerMegabyte, reply);
+  WriteZeros({"vector_index_sz_mb"}, reply);
+  reply.Bytes("total_inverted_index_blocks").Integer(0);
+  WriteZeros(
+      {"offset_vectors_sz_mb", "doc_table_size_mb", "sortable_values_size_mb", "key_table_size_mb"},
+      reply);
+  WriteRatio("records_per_doc_avg", counters.postings, counters.documents, reply);
+  WriteRatio("bytes_per_record_avg", bytes, counters.postings, reply);
+  WriteZeros({"offsets_per_term_avg", "offset_bits_per_record_avg"}, reply);
+}
+
+void WriteCursors(const Call& call, const search::Index& index, Reply& reply) {
+  const QueryCursors::Counts counts =
+      call.shard().query_cursors->Count(call.user(), index.database, index.name);
+  reply.Map(4).Bytes("global_idle").Integer(counts.all).Bytes("global_total").Integer(counts.all);
+  reply.Bytes("index_capacity").Integer(QueryCursors::kCursorsOfUserMax);
+  reply.Bytes("index_total").Integer(counts.of_index);
+}
+
 Result<std::vector<std::string>> AliasesOf(Call& call, const search::Index& index) {
   ASSIGN_OR_RETURN(auto aliases, search::ListAliases(call.records(), index.database));
   std::vector<std::string> names;
@@ -97,7 +139,6 @@ Result<std::vector<std::string>> AliasesOf(Call& call, const search::Index& inde
 }  // namespace
 
 Status Info(Call& call) {
-  constexpr double kBytesPerMegabyte = 1 << 20;
   ASSIGN_OR_RETURN(const search::Index index, OpenIndex(call, call.args[1], Right::kRead));
   types::Records& records = call.records();
   ASSIGN_OR_RETURN(const auto counters, search::Counters::Read(records, index.serving().keys));
@@ -111,21 +152,22 @@ Status Info(Call& call) {
       call.db()->EstimateRange(index.keys.prefix(), search::EndOfPrefix(index.keys.prefix())));
 
   const search::Schema& schema = index.schema;
-  Reply& reply = call.reply.Map(schema.stop_words ? 16 : 15);
+  Reply& reply = call.reply.Map(schema.stop_words ? 30 : 29);
   reply.Bytes("index_name").Bytes(index.name);
   WriteWords(schema.options, reply.Bytes("index_options"));
   WriteDefinition(schema, reply.Bytes("index_definition"));
   reply.Bytes("attributes").Array(schema.fields.size());
   for (const search::Field& field : schema.fields) WriteField(field, reply);
-  reply.Bytes("num_docs").Integer(counters.documents);
-  reply.Bytes("max_doc_id").Integer(counters.last_document);
-  reply.Bytes("num_records").Integer(counters.postings);
-  reply.Bytes("total_index_memory_sz_mb")
-      .Double(DoubleText(static_cast<double>(size.bytes) / kBytesPerMegabyte).view());
+  WriteSizes(counters, size.bytes, reply);
   reply.Bytes("hash_indexing_failures").Integer(failures.count);
   reply.Bytes("indexing").Integer(backfill ? 1 : 0);
   reply.Bytes("percent_indexed").Double(DoubleText(progress).view());
+  WriteZeros({"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms",
+              "last_run_time_ms", "gc_numeric_trees_missed", "gc_blocks_denied"},
+             reply.Bytes("gc_stats").Map(7));
+  WriteCursors(call, index, reply.Bytes("cursor_stats"));
   if (schema.stop_words) WriteWords(*schema.stop_words, reply.Bytes("stopwords_list"));
+  WriteRatio("total_index_memory_sz_mb", size.bytes, kBytesPerMegabyte, reply);
   WriteFailures(failures, reply.Bytes("Index Errors"));
   reply.Bytes("size_bytes").Integer(size.bytes);
   WriteWords(aliases, reply.Bytes("aliases"));
