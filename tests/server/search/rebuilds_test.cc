@@ -310,10 +310,15 @@ SIM_TEST(SearchUpgradeTest, ItWaitsForFreeSpaceAndSparesAnIndexThatWouldNotChang
   };
   const std::uint64_t old_id = create_old("i", {"SCHEMA", "tag", "TAG"});
   const std::uint64_t spared_id = create_old("numbers", {"SCHEMA", "n", "NUMERIC"});
-  CutPower();
+  server.reset();
+  // The sweeper must not see free space while the test builds the old index.
+  const auto unknown_space = fs.Inject({.ops = {FileOp::kFreeSpace}});
+  Start();
   for (int i = 0; i < 100; ++i) Ask(fmt::format("BEACH.SWEEP BACKFILL {}", old_id));
   Ask("BEACH.FLUSH");
+  Pass(5000);  // The files that the flush makes obsolete must not free space later.
   fs.LimitSpace(10'000);
+  fs.Remove(unknown_space);
   Pass(3000);
   EXPECT_EQ(StoredIndex(db()).id, old_id);
   fs.Heal();
