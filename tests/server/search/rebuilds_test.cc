@@ -227,11 +227,10 @@ SIM_TEST(SearchLimitsTest, AWriteThatAnIndexCannotHoldIsUndone) {
   ExpectVersions(db(), 1);
 }
 
-SIM_TEST(SearchLimitsTest, APathWithoutItsDotIsRefused) {
-  EXPECT_THAT(Ask("FT.CREATE j ON JSON SCHEMA $t AS t TAG"), HasSubstr("write $.t, or $['$t']"));
-  EXPECT_EQ(Ask("FT.CREATE j ON JSON SCHEMA \"$['$t']\" AS t TAG $ AS all TAG name TAG"), "OK");
-  EXPECT_THAT(Ask("FT.ALTER j SCHEMA ADD $u AS u TAG"), HasSubstr("lacks the dot"));
-  EXPECT_EQ(Ask("FT.CREATE h SCHEMA $t TAG"), "OK");
+SIM_TEST(SearchLimitsTest, APathMayLackItsFirstDot) {
+  Ask(R"(JSON.SET d $ '{"t":"plain","$t":"dollar"}')");
+  EXPECT_EQ(Ask("FT.CREATE j ON JSON SCHEMA $t AS t TAG \"$['$t']\" AS u TAG"), "OK");
+  EXPECT_EQ(Ask("FT.SEARCH j '@t:{plain} @u:{dollar}' RETURN 1 t"), R"([1 "d" ["t" "plain"]])");
 }
 
 // Expects the right matches from each node, without any waiting.

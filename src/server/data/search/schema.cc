@@ -36,6 +36,11 @@ bool IsSameWord(std::string_view a, std::string_view b) {
   return a.size() == b.size() && protocol::Lower(a) == protocol::Lower(b);
 }
 
+// The search of Redis reads `$name` as `$.name`, whereas its JSON commands read `$['$name']`.
+bool LacksFirstDot(std::string_view path) {
+  return path.starts_with('$') && json::IsLegacyPath(path);
+}
+
 class SchemaParser {
  public:
   explicit SchemaParser(std::span<const std::string_view> arguments) : rest_(arguments) {}
@@ -148,8 +153,7 @@ class SchemaParser {
 
   Status ParseFieldDetails(Field& field) {
     if (schema_.is_on_json) {
-      json::Unmetered meter;  // The size of a schema is limited.
-      ASSIGN_OR_RETURN(json::Path path, json::Path::Parse(field.identifier, meter));
+      ASSIGN_OR_RETURN(json::Path path, schema_.ParsePath(field.identifier));
       field.path = std::make_shared<const json::Path>(std::move(path));
     }
     ASSIGN_OR_RETURN(const std::size_t type, ChoiceFor("the type", kFieldTypeNames));
@@ -273,11 +277,19 @@ Result<Schema> Schema::InLatestFormat() const {
 }
 
 bool Schema::IsOutdated() const {
-  const auto has_changed = [](const Field& field) {
+  const auto has_changed = [this](const Field& field) {
+    if (is_on_json && LacksFirstDot(field.identifier)) return true;
     return field.is_indexed && (field.type == FieldType::kText || field.type == FieldType::kGeo ||
                                 (field.type == FieldType::kTag && !field.is_case_sensitive));
   };
   return format < IndexFormat::kLowerCase && std::ranges::any_of(fields, has_changed);
+}
+
+Result<json::Path> Schema::ParsePath(std::string_view text) const {
+  json::Unmetered meter;  // The parts of a path have a limit.
+  if (format == IndexFormat::kFoldedCase || !LacksFirstDot(text))
+    return json::Path::Parse(text, meter);
+  return json::Path::Parse("$." + std::string(text.substr(1)), meter);
 }
 
 bool Schema::Covers(std::string_view key) const {

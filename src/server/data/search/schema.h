@@ -80,6 +80,8 @@ struct Schema {
   // Returns whether the latest format would give some document other records.
   bool IsOutdated() const;
 
+  // Parses the JSON path of a field, or one that a query names.
+  Result<json::Path> ParsePath(std::string_view text) const;
   // Returns whether the key starts with one of the prefixes.
   bool Covers(std::string_view key) const;
   // Returns the sorted prefixes, without those that start with another one.

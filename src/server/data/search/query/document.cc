@@ -33,8 +33,7 @@ Result<Selector> Selector::Of(const Schema& schema, std::string_view name) {
   Selector selector{schema.FindField(name), {}, {}};
   selector.identifier = selector.field ? schema.fields[*selector.field].identifier : name;
   if (schema.is_on_json && (selector.field || name.starts_with('$'))) {
-    json::Unmetered unmetered;  // The parts of a path have a limit.
-    ASSIGN_OR_RETURN(selector.path, json::Path::Parse(selector.identifier, unmetered));
+    ASSIGN_OR_RETURN(selector.path, schema.ParsePath(selector.identifier));
   }
   return selector;
 }

@@ -1,5 +1,4 @@
 // The commands that create, change and drop indexes and their aliases.
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,7 +9,6 @@
 #include "base/try.h"
 #include "commands/search/index_commands.h"
 #include "commands/search/open_index.h"
-#include "json/path.h"
 #include "service/errors.h"
 #include "service/search/index_updates.h"
 #include "service/search/stores.h"
@@ -43,20 +41,6 @@ Status CheckTotals(const IndexCache& cache) {
       "a server or shard may have {} indexes, with {} prefixes and {} of definitions in all: drop "
       "an index, or use fewer prefixes",
       search::kIndexesMax, search::kPrefixesMax, FormatBytes(search::kDefinitionBytesMax)));
-}
-
-// In the legacy syntax, `$name` selects a member whose name begins with a dollar sign, but it is
-// nearly always a misspelt `$.name`. Schema::Parse accepts it, because stored indexes may have it.
-Status CheckPaths(std::span<const search::Field> fields) {
-  for (const search::Field& field : fields) {
-    if (field.path == nullptr || !field.path->is_legacy || !field.identifier.starts_with('$'))
-      continue;
-    return InvalidArgument(
-        fmt::format("the path `{0}` lacks the dot after `$`: write $.{1}, or $['{0}'] for a member "
-                    "of that name",
-                    EscapeBytes(field.identifier), EscapeBytes(field.identifier.substr(1))));
-  }
-  return OkStatus();
 }
 
 // Runs the first step of the backfill, which completes the index of a small database at once.
@@ -218,7 +202,6 @@ Status Create(Call& call) {
   RETURN_IF_ERROR(CheckNameSize(call.args[1]));
   ASSIGN_OR_RETURN(search::Schema schema,
                    search::Schema::Parse(call.args.subspan(2), UsableIndexFormat(call.service)));
-  RETURN_IF_ERROR(CheckPaths(schema.fields));
   RETURN_IF_ERROR(CheckIndexRight(call, schema, Right::kWrite));
   if (!HoldsIndexesOf(call.shard(), database)) {
     return LimitExceeded(fmt::format(
@@ -249,7 +232,6 @@ Status Alter(Call& call) {
   if (schema.fields.size() == index.schema.fields.size() ||
       schema.fields[index.schema.fields.size()].identifier != added.front())
     return InvalidArgument(fmt::format("'{}' cannot name a field", EscapeBytes(added.front())));
-  RETURN_IF_ERROR(CheckPaths(std::span(schema.fields).subspan(index.schema.fields.size())));
   // A member of release 0.5.0 cannot maintain two versions of an index.
   const auto rebuild =
       format == search::IndexFormat::kFoldedCase ? search::ReplaceIndex : search::RebuildIndex;
