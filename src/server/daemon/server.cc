@@ -31,6 +31,7 @@
 #include "service/notify/key_events.h"
 #include "service/search/index_updates.h"
 #include "service/session/downloads.h"
+#include "service/session/query_cursors.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/write/follow_guard.h"
 #include "service/write/low_space.h"
@@ -489,6 +490,7 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   const Status synced = db->SyncWal();
   if (const Status released = redis_directory_.Close(); !released.ok())
     service_.logger.Warning("Redis may still refuse its files: " + released.error().message());
+  shard_.query_cursors->CloseUnused(service::kForever, nullptr);
   shard_.indexing_pass.End();
   const Status closed = db->Close();
   AnswerShutdown(saved);

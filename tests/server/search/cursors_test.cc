@@ -150,6 +150,13 @@ SIM_TEST(SearchCursorsTest, PagesSpanSlicesAndAResultLargerThanOneReply) {
   EXPECT_EQ(rows, 1000);
 }
 
+SIM_TEST(SearchCursorsTest, AnOpenCursorDoesNotKeepTheDatabaseFromClosing) {
+  AddDocuments(Connect(), 3);
+  RespClient client = Connect();
+  ASSERT_NE(Open(client), "0");
+  EXPECT_EQ(server->Stop().ToString(), OkStatus().ToString());
+}
+
 SIM_TEST(SearchCursorsTest, AFailedPageClosesTheCursor) {
   AddDocuments(Connect(), 3);
   Ask("HSET d:2 text " + std::string(40'000, 'x'));
