@@ -77,7 +77,7 @@ Status UpdateIndex(Call& call, const search::Index& index, std::span<const Chang
       const KeyRange range = ClientRangeOf(change);
       RETURN_IF_ERROR(indexer->ReindexRange(range.from, range.to));
     } else {
-      // A document that is older than its index may be too large. It can still shrink or expire.
+      // A document that is older than its index may be too large. It must stay removable.
       RETURN_IF_ERROR(indexer->Reindex(ClientKey(change.key), AddsData(change) ? kFail : kOmit));
     }
   }
