@@ -137,7 +137,7 @@ TEST_F(DocumentTest, ASmallEditRewritesAtMostTwoPieces) {
   EXPECT_LE(records.bytes_put, kPieceBytesMax + 1024);
   records.bytes_put = 0;
   Edit({});
-  EXPECT_EQ(records.bytes_put, 0u);
+  EXPECT_LT(records.bytes_put, 1024u) << "only the metadata is written";
   ExpectIntact();
 }
 
