@@ -103,8 +103,8 @@ std::string CommandLines(const Metrics& metrics, bool in_cluster) {
     lines += fmt::format(
         "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
         spec.name, calls, micros,
-        static_cast<double>(micros) / static_cast<double>(std::max<std::uint64_t>(calls, 1)),
-        rejected, failed);
+        calls == 0 ? 0 : static_cast<double>(micros) / static_cast<double>(calls), rejected,
+        failed);
   }
   return lines;
 }
