@@ -241,12 +241,17 @@ CLUSTER_TEST(ClusterTimeTest, EveryKindOfReadFindsAKeyExpiredAtOnceAndItNeverRet
 
 CLUSTER_TEST(ClusterTimeTest, ReadsOfLiveKeysNeedNoEntryAndShowTheCurrentTtl) {
   Form(3);
+  const std::uint64_t earliest_end = NowMs() + 60'000;
   EXPECT_EQ(Ask(0, "SET a 1 PX 60000"), "OK");
-  const std::uint64_t set_at = NowMs();
+  const std::uint64_t latest_end = NowMs() + 60'000;
   const std::uint64_t first = StatusOf(0).log_last_index;
-  for (int round = 0; round < 30; ++round, Pass(100))
-    EXPECT_NEAR(std::stod(Ask(round % 3, "PTTL a")), static_cast<double>(60'000 + set_at - NowMs()),
-                10);
+  constexpr std::uint64_t kEstimateErrorMs = 3;  // of a follower's view of the cluster's time
+  for (int round = 0; round < 30; ++round, Pass(100)) {
+    const std::uint64_t asked_at = NowMs();
+    const std::uint64_t ttl = std::stoull(Ask(round % 3, "PTTL a"));
+    EXPECT_GE(NowMs() + ttl + kEstimateErrorMs, earliest_end);
+    EXPECT_LE(asked_at + ttl, latest_end + kEstimateErrorMs);
+  }
   EXPECT_LE(StatusOf(0).log_last_index - first, 6u);
 }
 
