@@ -43,7 +43,8 @@ SHARDED_TEST(WantedTrafficTest, ANodeGetsOnlyTheMessagesOfItsSubscribers) {
   FormFixed();
   // A former leader serves an abandoned subscription until its shard has been awake for a while.
   for (int n = 0; n < 60; ++n) {
-    ASSERT_EQ(Ask(0, fmt::format("SET {} 1", KeyIn(4, "awake"))), "OK");
+    for (ShardNumber shard = 4; shard <= 7; ++shard)
+      ASSERT_EQ(Ask(0, fmt::format("SET {} 1", KeyIn(shard, "awake"))), "OK");
     Pass(100);
   }
   EXPECT_EQ(Ask(0, "CONFIG SET notify-keyspace-events K$"), "OK");
