@@ -11,6 +11,7 @@
 //     e key                               the entry list of a document (write/entry_list.h)
 //     p field(2) term document(8)         a posting, whose term is described below
 //     r document(8)                       the row of a document (row.h)
+//     v field(2) ...                        the cells of an HNSW field (cells/cell_tree.h)
 //     x time(8) document(8) field(2)      nothing: the document or field expires at this time
 //
 // A term starts with its TermKind. The postings of one term are in the order of their documents.
@@ -91,6 +92,7 @@ class IndexKeys {
     kFailures = 'f',
     kPosting = 'p',
     kRow = 'r',
+    kCells = 'v',
     kDue = 'x',
   };
 

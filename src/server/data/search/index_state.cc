@@ -73,11 +73,12 @@ Status Backfill::Write(types::Records& records, const IndexKeys& keys) const {
   return WriteMembers(records, keys.Of(IndexKeys::Kind::kBackfill), keys_seen, next_key);
 }
 
-bool IsCountersKey(std::string_view key) {
+bool IsRewrittenByDeletions(std::string_view key) {
   constexpr std::size_t kKindAt = types::kLastIndexKey.size() + 2 + sizeof(std::uint64_t);
-  return key.size() == kKindAt + 1 && key.starts_with(types::kLastIndexKey) &&
+  return key.size() > kKindAt && key.starts_with(types::kLastIndexKey) &&
          key[types::kLastIndexKey.size()] == 'i' &&
-         key[kKindAt] == static_cast<char>(IndexKeys::Kind::kCounters);
+         (key[kKindAt] == static_cast<char>(IndexKeys::Kind::kCounters) ||
+          key[kKindAt] == static_cast<char>(IndexKeys::Kind::kCells));
 }
 
 }  // namespace beachdb::search

@@ -51,8 +51,8 @@ struct Backfill {
   std::string next_key;  // as the client knows it
 };
 
-// Returns whether the engine key is that of the counters of an index. Deleting a document rewrites
-// them, so that put must be possible on a full disk.
-bool IsCountersKey(std::string_view key);
+// Returns whether the engine key belongs to the counters or the cells of an index. Deleting a
+// document rewrites those, so such a put must be possible on a full disk.
+bool IsRewrittenByDeletions(std::string_view key);
 
 }  // namespace beachdb::search

@@ -28,7 +28,7 @@ using FieldNumber = std::uint16_t;
 // Names the rules by which the records of an index follow from its documents. To change those
 // rules, add a format, and extend Schema::IsOutdated. The sweeper then rebuilds the stored indexes.
 enum class IndexFormat : std::uint8_t {
-  kFoldedCase = 0,  // Release 0.5.0 folds the case of terms, and has no postings for GEO fields.
+  kFoldedCase = 0,  // Release 0.5.0 folds the case of terms, and has no GEO postings or cells.
   kLowerCase = 1,
   kLatest = kLowerCase,
 };
@@ -61,7 +61,7 @@ struct Field {
   double weight = 1;      // of text
 
   VectorFormat vector = {};
-  // The algorithm and the parameters of a graph are only reported. The names are in capitals.
+  // The names are in capitals. Only HNSW, M and EF_RUNTIME have an effect (cells/cell_tree.h).
   std::string algorithm = {};
   std::vector<std::pair<std::string, std::string>> graph_parameters = {};
 };

@@ -90,6 +90,8 @@ Result<std::string> DescribePartOfIndex(const search::IndexKeys& keys,
       return std::string("the counters");
     case Kind::kFailures:
       return std::string("the indexing failures");
+    case Kind::kCells:
+      return std::string("a part of the cells of a vector field");
     case Kind::kEntryList:
       return fmt::format("the entry list of the key '{}'", rest.substr(1));
     case Kind::kRow: {

@@ -231,14 +231,14 @@ Status Proposal::Admit(const CommandSpec* spec, WriteSet::Mark mark) {
     return client_refusal;
   bool adds = false;
   bool has_put = false;
-  bool has_counters = false;
+  bool rewrites_index = false;
   std::uint64_t removal_bytes = 0;
   for (const Change& change : std::span(writes.changes()).subspan(mark.changes)) {
     // The purge frees space, so it may store its position on a full disk.
     if (change.what != Change::What::kPut || change.key == kPurgeKey) continue;
     // Deleting an indexed key must be possible wherever deleting another key is.
-    if (search::IsCountersKey(change.key)) {
-      has_counters = true;
+    if (search::IsRewrittenByDeletions(change.key)) {
+      rewrites_index = true;
       continue;
     }
     if (change.purpose == kRefusedJob) return NoSpaceForJobs();
@@ -259,7 +259,7 @@ Status Proposal::Admit(const CommandSpec* spec, WriteSet::Mark mark) {
   puts = puts || adds;
   changes_data =
       changes_data || ChangesData(spec, std::span(writes.changes()).subspan(mark.changes));
-  rewrites = rewrites || ((has_put || has_counters) && !adds);
+  rewrites = rewrites || ((has_put || rewrites_index) && !adds);
   return OkStatus();
 }
 
