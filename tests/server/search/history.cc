@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "search/cells/cell_tree.h"
 #include "service/search/check_indexes.h"
 
 namespace beachdb::search_model {
@@ -324,6 +325,22 @@ void History::DropWithDocuments() {
   EXPECT_TRUE(checker_.ReadKeys(index.database) == expected) << Shown(index.CreateCommand());
 }
 
+// Counts the cells and nodes beyond the first two IDs, which only splits create.
+std::uint64_t History::CountSplitCells(const Db& db) {
+  types::SnapshotRecords records(db);
+  const std::vector<search::Index> indexes = search::ListIndexes(records, std::nullopt).value();
+  std::uint64_t count = 0;
+  for (const search::Index& index : indexes) {
+    const std::optional<search::FieldNumber> field = index.schema.FindField("v");
+    if (!field) continue;
+    const search::CellTree tree(index.keys, *field, index.schema.fields[*field]);
+    const auto last =
+        search::CellTree::FindId(records, tree.KeyOf(search::CellTree::Kind::kLastId));
+    count += last.value().value_or(2) - 2;
+  }
+  return count;
+}
+
 void History::Verify() {
   for (int i = 0; i < size(); ++i) {
     EXPECT_THAT(node(i).logged, testing::Not(testing::HasSubstr("another program has written")));
@@ -335,6 +352,7 @@ void History::Verify() {
       ASSERT_TRUE(problems.ok()) << problems.error().ToString();
       EXPECT_THAT(*problems, testing::IsEmpty()) << "on node " << i;
       ++counts_["verified_replicas"];
+      counts_["split_cells"] += CountSplitCells(*db);
     }
   }
 }

@@ -53,6 +53,7 @@ class History final : public cluster_test::ShardedCluster {
   void CreateExpiringHashes();
   void DropWithDocuments();
   void Verify();
+  static std::uint64_t CountSplitCells(const Db& db);
   // Counts the indexes on a random node that have a record of the kind. A due record counts only
   // once it is due.
   std::uint64_t CountIndexesWith(search::IndexKeys::Kind kind);

@@ -96,7 +96,8 @@ Words Field::Definition() const {
   constexpr const char* kTypeNames[] = {"TAG", "NUMERIC", "TEXT", "GEO", "VECTOR"};
   Words words = {identifier, "AS", name, kTypeNames[static_cast<int>(type)]};
   if (type == Type::kVector) {
-    Append(words, {name == "v" ? "FLAT" : "HNSW", "6", "TYPE", "FLOAT32", "DIM",
+    // With M 1, a cell splits at nine vectors, and a node at five children.
+    Append(words, {name == "v" ? "HNSW" : "FLAT", "8", "M", "1", "TYPE", "FLOAT32", "DIM",
                    std::to_string(DimensionsOf(name)), "DISTANCE_METRIC", metric});
   }
   if (separator) Append(words, {"SEPARATOR", std::string(1, *separator)});

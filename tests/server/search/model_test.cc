@@ -51,7 +51,8 @@ TEST(SearchModelTest, AServerAgreesWithBruteForce) {
       "evictions alterations drops dropped_documents flushes removals_on_full_disks "
       "drops_on_full_disks queries_in_scripts wildcard quoted_tag upper_case literal_parameter "
       "one_number comparison weight several_fields infields inkeys filter geofilter "
-      "slop_attributes slop_options many_tags fuzzy marks tag_values comparisons_in_rebuilds");
+      "slop_attributes slop_options many_tags fuzzy marks tag_values comparisons_in_rebuilds "
+      "split_cells");
   for (const std::string& form : WriteForms()) situations.push_back("form " + form);
   RunHistories(Topology::kServer, SampleSize(24, 8), situations);
 }

@@ -12,6 +12,7 @@
 #include "json/path.h"
 #include "protocol/words.h"
 #include "search/analyzer.h"
+#include "search/vector/codes.h"
 
 namespace beachdb::search {
 namespace {
@@ -279,6 +280,8 @@ Result<Schema> Schema::InLatestFormat() const {
 bool Schema::IsOutdated() const {
   const auto has_changed = [this](const Field& field) {
     if (is_on_json && LacksFirstDot(field.identifier)) return true;
+    if (field.type == FieldType::kVector)
+      return field.algorithm == "HNSW" || field.vector.dimensions <= kExactDimensionsMax;
     return field.is_indexed && (field.type == FieldType::kText || field.type == FieldType::kGeo ||
                                 (field.type == FieldType::kTag && !field.is_case_sensitive));
   };

@@ -67,10 +67,9 @@ Status TakeTextPart(Words& rest, HybridRequest& request) {
   return OkStatus();
 }
 
-// Takes an option that tunes a graph index, with its value. An exact search has no use for it.
+// Takes an option that tunes a graph index, with its value. The cells have no counterpart.
 Status SkipTuning(Words& rest, std::string_view place) {
-  for (const std::string_view name :
-       {"ef_runtime", "epsilon", "shard_k_ratio", "policy", "batch_size"}) {
+  for (const std::string_view name : {"epsilon", "shard_k_ratio", "policy", "batch_size"}) {
     if (!TakeKeyword(rest, name)) continue;
     RETURN_IF_ERROR(TakeValue(rest, place));
     return OkStatus();
@@ -90,6 +89,8 @@ Status TakeVectorMethod(Words& rest, HybridRequest& request) {
       ASSIGN_OR_RETURN(request.radius, TakeFiniteNumber(list, "RADIUS"));
     } else if (!is_range && TakeKeyword(list, "k")) {
       ASSIGN_OR_RETURN(request.neighbours, TakeCount(list, "K"));
+    } else if (TakeKeyword(list, "ef_runtime")) {
+      ASSIGN_OR_RETURN(request.effort, TakeCount(list, "EF_RUNTIME"));
     } else {
       ASSIGN_OR_RETURN(const bool is_yield, TakeYield(list, Fusion::Score::kVector, request));
       if (!is_yield) RETURN_IF_ERROR(SkipTuning(list, method));
@@ -206,7 +207,7 @@ Result<HybridRequest::VectorQuery> HybridRequest::Resolve(const Schema& schema,
   ASSIGN_OR_RETURN(Query query, Query::Parse(vector_filter, schema, options));
   RETURN_IF_ERROR(RefuseDistances(query, "FILTER"));
   query.distance_names = {"distance"};
-  const Similarity to = {*field, blob, 0};
+  const Similarity to = {*field, blob, 0, effort};
   if (radius) {
     query.Require({clause::VectorRange{to, *radius}});
   } else {

@@ -36,7 +36,8 @@ struct HybridRequest {
   std::string_view vector_parameter;
   std::string_view vector_filter = "*";
   std::uint64_t neighbours = 10;
-  std::optional<double> radius;  // If it is set, `neighbours` is unused.
+  std::optional<std::uint64_t> effort;  // EF_RUNTIME
+  std::optional<double> radius;         // If it is set, `neighbours` is unused.
   Fusion::Options fusion;
   std::vector<std::string> score_names;  // They correspond to Fusion::Options::yields.
   aggregate::PlanParser steps;

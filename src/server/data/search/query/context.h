@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
@@ -58,12 +59,15 @@ class IdSet {
  public:
   // Returns the bytes that the set has allocated for the ID, which are usually 0.
   std::size_t Insert(DocumentId id) {
-    const auto [block, is_new] = blocks_.try_emplace(id / kBlockIds);
+    const std::size_t count = blocks_.size();
+    // Most IDs arrive in ascending order.
+    const auto block =
+        blocks_.try_emplace(count == 0 ? blocks_.end() : std::prev(blocks_.end()), id / kBlockIds);
     std::uint64_t& word = block->second[id % kBlockIds / 64];
     const std::uint64_t bit = std::uint64_t{1} << (id % 64);
     size_ += (word & bit) == 0 ? 1 : 0;
     word |= bit;
-    return is_new ? kBlockBytes : 0;
+    return (blocks_.size() - count) * kBlockBytes;
   }
 
   // Returns the first ID that is at least `from`, or kNoDocument.
@@ -79,7 +83,10 @@ class IdSet {
     return kNoDocument;
   }
 
-  bool Contains(DocumentId id) const { return size_ != 0 && From(id) == id; }
+  bool Contains(DocumentId id) const {
+    const auto block = blocks_.find(id / kBlockIds);
+    return block != blocks_.end() && (block->second[id % kBlockIds / 64] >> (id % 64) & 1) != 0;
+  }
   std::uint64_t size() const { return size_; }
 
  private:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 #include <utility>
 
 #include "base/try.h"
@@ -14,7 +15,14 @@ struct Matches::State {
   MatcherPtr filter;  // It is null for KNN without a filter.
   bool is_prepared = false;
   DocumentId target = 1;
-  std::optional<NearestSearch> nearest;
+  // KNN first collects the matches of its filter, and then finds the nearest of them.
+  IdSet among;
+  std::unique_ptr<NearestSearch> nearest;
+  // A second matcher of the filter adds its scores and distances, in the order of the IDs.
+  MatcherPtr describer;
+  bool has_prepared_describer = false;
+  IdSet neighbour_ids;
+  std::map<DocumentId, Match> described;
   std::size_t next_neighbour = 0;
 };
 
@@ -29,20 +37,20 @@ Result<bool> Matches::Plan() {
   if (!has_state) return false;
   state_ = std::make_unique<State>();
   if (!query_.nearest || !std::holds_alternative<clause::Everything>(query_.filter.is)) {
-    const bool scores_terms = scores_ == Scores::kCompute && query_.scorer != Scorer::kDocScore;
-    const Demand demand{.weight = scores_terms ? context_.schema().default_score : 0,
-                        .scorer = query_.scorer};
-    ASSIGN_OR_RETURN(state_->filter, PlanFilter(context_, query_.filter, demand));
+    ASSIGN_OR_RETURN(state_->filter, PlanFilter(context_, query_.filter,
+                                                query_.nearest ? Demand{0} : DemandOfScores()));
   }
   if (query_.nearest) {
-    const std::string_view method =
-        state_->filter != nullptr
-            ? "reads the codes of the filter's matches, and loads the nearest candidates"
-            : "scans all codes, and loads the nearest candidates";
-    ASSIGN_OR_RETURN(auto comparer, VectorComparer::New(context_, query_.nearest->to, method));
-    state_->nearest.emplace(context_, query_, std::move(comparer));
+    ASSIGN_OR_RETURN(state_->nearest,
+                     NearestSearch::New(context_, *query_.nearest,
+                                        state_->filter != nullptr ? &state_->among : nullptr));
   }
   return true;
+}
+
+Demand Matches::DemandOfScores() const {
+  const bool scores_terms = scores_ == Scores::kCompute && query_.scorer != Scorer::kDocScore;
+  return {.weight = scores_terms ? context_.schema().default_score : 0, .scorer = query_.scorer};
 }
 
 Result<Matches::Step> Matches::Next() {
@@ -106,23 +114,60 @@ Result<Matches::Step> Matches::NextOfFilter() {
 }
 
 Result<Matches::Step> Matches::NextNeighbour() {
-  NearestSearch& nearest = *state_->nearest;
-  if (state_->filter == nullptr) {
-    ASSIGN_OR_RETURN(const bool has_seen_all, nearest.ConsiderAll());
-    if (!has_seen_all) return Step::kYield;
-  }
-  while (state_->filter != nullptr) {
+  State& state = *state_;
+  while (state.filter != nullptr) {
     ASSIGN_OR_RETURN(const Step step, NextOfFilter());
     if (step == Step::kYield) return step;
     if (step == Step::kEnd) break;
-    RETURN_IF_ERROR(nearest.Consider(match_.id, *state_->filter));
+    RETURN_IF_ERROR(context_.Insert(state.among, match_.id));
   }
-  ASSIGN_OR_RETURN(const bool is_finished, nearest.Finish());
-  if (!is_finished || context_.ShouldYield()) return Step::kYield;
-  if (state_->next_neighbour == nearest.result().size()) return Step::kEnd;
+  ASSIGN_OR_RETURN(const bool is_found, state.nearest->Run());
+  ASSIGN_OR_RETURN(const bool is_described, is_found ? DescribeNeighbours() : false);
+  if (!is_described || context_.ShouldYield()) return Step::kYield;
+  if (state.next_neighbour == state.nearest->result().size()) return Step::kEnd;
   RETURN_IF_ERROR(context_.Spend(sizeof(Match)));
-  match_ = std::move(nearest.result()[state_->next_neighbour++].match);
+  const NearestSearch::Neighbour neighbour = state.nearest->result()[state.next_neighbour++];
+  const auto described = state.described.find(neighbour.id);
+  match_ = described != state.described.end() ? std::move(described->second)
+                                              : Match{neighbour.id, 0, {}};
+  match_.distances.resize(query_.distance_names.size());
+  match_.distances[*query_.nearest->to.yields] = neighbour.distance;
   return Step::kMatch;
+}
+
+Result<bool> Matches::DescribeNeighbours() {
+  State& state = *state_;
+  const std::vector<NearestSearch::Neighbour>& neighbours = state.nearest->result();
+  if (state.filter == nullptr || state.described.size() == neighbours.size() ||
+      (scores_ == Scores::kOmit && query_.distance_names.size() == 1))
+    return true;
+  while (state.neighbour_ids.size() < neighbours.size()) {
+    if (context_.ShouldYield()) return false;
+    RETURN_IF_ERROR(
+        context_.Insert(state.neighbour_ids, neighbours[state.neighbour_ids.size()].id));
+  }
+  if (state.describer == nullptr) {
+    Demand demand = DemandOfScores();
+    demand.is_narrowed = true;
+    ASSIGN_OR_RETURN(state.describer, PlanFilter(context_, query_.filter, demand));
+  }
+  if (!state.has_prepared_describer) {
+    ASSIGN_OR_RETURN(state.has_prepared_describer, state.describer->Prepare());
+    if (!state.has_prepared_describer) return false;
+  }
+  while (state.described.size() < neighbours.size()) {
+    if (context_.ShouldYield()) return false;
+    const DocumentId id =
+        state.neighbour_ids.From(state.described.empty() ? 0 : state.described.rbegin()->first + 1);
+    Match match{id, 0, std::vector<std::optional<double>>(query_.distance_names.size())};
+    RETURN_IF_ERROR(context_.Spend(sizeof match));
+    RETURN_IF_ERROR(context_.Hold(2 * sizeof match + match.distances.size() * 2 * sizeof(double)));
+    ASSIGN_OR_RETURN(const DocumentId next, state.describer->Advance(id));
+    if (next != id) return DamagedIndex("a match of the filter");
+    RETURN_IF_ERROR(state.describer->AddTo(match));
+    state.described.emplace(id, std::move(match));
+  }
+  return true;
 }
 
 std::optional<std::uint64_t> Matches::known_count() const {

@@ -13,6 +13,8 @@
 
 namespace beachdb::search {
 
+struct Demand;
+
 struct Match {
   DocumentId id = 0;  // QueryContext::Read gives access to the key and the values.
   double score = 0;
@@ -50,6 +52,9 @@ class Matches {
   Result<Step> NextWithSum();
   Result<Step> NextOfFilter();
   Result<Step> NextNeighbour();
+  // Computes the scores of the neighbours, and their distances in the filter. It is resumable.
+  Result<bool> DescribeNeighbours();
+  Demand DemandOfScores() const;
 
   QueryContext& context_;
   const Query& query_;

@@ -1,6 +1,9 @@
-// Finds the exact nearest neighbours. The codes bound each distance. A document stays a candidate
-// while its lower bound does not exceed the k-th smallest upper bound. The candidates are then
-// loaded in the order of their lower bounds, until none can enter the result.
+// Finds the nearest neighbours. The codes bound each distance. A document stays a candidate while
+// its lower bound does not exceed the k-th smallest upper bound. The candidates are then loaded in
+// the order of their lower bounds, until none can enter the result.
+//
+// The result is exact if the search considers the codes of all matches. In a large HNSW field, it
+// considers only those that the cells propose (cell_search.h).
 #pragma once
 
 #include <cstddef>
@@ -13,6 +16,7 @@
 #include <vector>
 
 #include "search/query/best.h"
+#include "search/query/cell_search.h"
 #include "search/query/cursor.h"
 #include "search/query/matcher.h"
 #include "search/vector/codes.h"
@@ -27,6 +31,7 @@ class VectorComparer {
   VectorComparer(QueryContext& context, Account& account, ListCursor codes, Vector query);
 
   Account& account() const { return account_; }
+  const Vector& query() const { return query_; }
   ListCursor& codes() { return codes_; }
   Result<DistanceBounds> BoundsOf(std::string_view codes) const;
   // Loads the document, and returns its exact distance.
@@ -42,45 +47,55 @@ class VectorComparer {
 
 class NearestSearch {
  public:
-  // A document with its distance, or with a lower bound of that.
+  // A document with its distance, or with a bound or an estimate of that.
   struct Neighbour {
-    std::size_t bytes() const { return match.distances.size() * sizeof(std::optional<double>); }
-    friend auto operator<=>(const Neighbour& a, const Neighbour& b) {
-      return std::pair(a.distance, a.match.id) <=> std::pair(b.distance, b.match.id);
-    }
+    static std::size_t bytes() { return 0; }
+    friend auto operator<=>(const Neighbour&, const Neighbour&) = default;
 
     double distance = 0;
-    Match match;
+    DocumentId id = 0;
   };
 
-  NearestSearch(QueryContext& context, const Query& query,
+  // If `among` is not null, it will hold the matches of the filter when Run is first called.
+  static Result<std::unique_ptr<NearestSearch>> New(QueryContext& context,
+                                                    const Query::Nearest& nearest,
+                                                    const IdSet* among);
+  NearestSearch(QueryContext& context, const Query::Nearest& nearest, const IdSet* among,
                 std::unique_ptr<VectorComparer> comparer);
 
-  // Considers all documents of the index in one scan. It is resumable.
-  Result<bool> ConsiderAll();
-  // Considers the document that the filter has just matched. REQUIRES: the IDs ascend.
-  Status Consider(DocumentId id, Matcher& filter);
-  // Chooses and sorts the result. It is resumable.
-  Result<bool> Finish();
+  // Finds the result, in the order of the distances and then of the IDs. It is resumable.
+  Result<bool> Run();
   std::vector<Neighbour>& result() { return nearest_.items(); }
 
  private:
-  struct UpperBound {
-    static std::size_t bytes() { return 0; }
-    friend auto operator<=>(const UpperBound&, const UpperBound&) = default;
+  using Neighbours = Best<Neighbour, std::less<>>;
+  enum class Phase : std::uint8_t { kStart, kCells, kShortlist, kAllCodes, kDocuments };
 
-    double distance = 0;
-  };
-
-  Status ConsiderCodes(DocumentId id, std::string_view codes, Matcher* filter);
+  Status Start();
+  // The next four functions are resumable.
+  Result<bool> ConsiderShortlist();
+  Result<bool> ConsiderAll();
+  Result<bool> ConsiderMatches();
+  Result<bool> LoadCandidates();
+  Status Consider(DocumentId id, DistanceBounds bounds);
 
   QueryContext& context_;
-  const Query& query_;
+  const Query::Nearest& request_;
+  const IdSet* const among_;
   const std::unique_ptr<VectorComparer> comparer_;
-  DocumentId next_id_ = 1;  // of ConsiderAll
-  Best<UpperBound, std::less<>> upper_bounds_;
+  Phase phase_ = Phase::kStart;
+
+  std::optional<CellTree> tree_;
+  std::optional<CellSearch> cells_;
+  std::optional<Neighbours> estimates_;  // the best documents of the shortlist so far
+  std::size_t next_member_ = 0;
+  std::size_t members_end_ = 0;
+  IdSet considered_;  // by ConsiderShortlist
+
+  DocumentId next_id_ = 1;  // of ConsiderAll and ConsiderMatches
+  Neighbours upper_bounds_;
   std::vector<Neighbour> candidates_;  // a heap with the smallest lower bound first
-  Best<Neighbour, std::less<>> nearest_;
+  Neighbours nearest_;
 };
 
 }  // namespace beachdb::search

@@ -27,10 +27,9 @@ namespace {
 // A part of a query that consists of stop words has no clause.
 using Parsed = std::optional<Clause>;
 
-// These parameters tune a graph index. An exact search has no use for them.
+// These parameters tune a graph index, and have no counterpart in the cells.
 bool TunesGraph(std::string_view name) {
-  constexpr std::string_view kNames[] = {"ef_runtime",
-                                         "epsilon",
+  constexpr std::string_view kNames[] = {"epsilon",
                                          "hybrid_policy",
                                          "batch_size",
                                          "search_window_size",
@@ -354,6 +353,11 @@ class QueryParser {
   Status ParseVectorAttribute(const std::string& name, Similarity& to) {
     ASSIGN_OR_RETURN(std::string value, text_.TakeArgument());
     if (name == "yield_distance_as" || name == "as") return Yield(std::move(value), to);
+    if (name == "ef_runtime") {
+      to.effort = protocol::ParseInteger(value).value_or(-1);
+      return *to.effort <= INT64_MAX ? OkStatus()
+                                     : InvalidQuery("EF_RUNTIME needs an integer of at least 0");
+    }
     return TunesGraph(name) ? OkStatus() : UnsupportedAttribute(name);
   }
 

@@ -41,7 +41,8 @@ struct Proximity {
 struct Similarity {
   FieldNumber field = 0;
   std::string_view blob;
-  std::optional<std::size_t> yields;  // the position in Query::distance_names
+  std::optional<std::size_t> yields;         // the position in Query::distance_names
+  std::optional<std::uint64_t> effort = {};  // EF_RUNTIME
 };
 
 namespace clause {

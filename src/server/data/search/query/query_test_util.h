@@ -27,29 +27,24 @@ class MemoryIndex final : public Store, public TimeSlice {
     std::vector<std::pair<DocumentId, double>> hits;  // with their scores
   };
 
-  // The parameter $q of each query is a vector of the field v.
-  MemoryIndex() {
-    const std::vector<std::string_view> definition = {"SCHEMA",
-                                                      "f",
-                                                      "TEXT",
-                                                      "t",
-                                                      "TAG",
-                                                      "INDEXMISSING",
-                                                      "n",
-                                                      "NUMERIC",
-                                                      "g",
-                                                      "GEO",
-                                                      "v",
-                                                      "VECTOR",
-                                                      "FLAT",
-                                                      "6",
-                                                      "TYPE",
-                                                      "UINT8",
-                                                      "DIM",
-                                                      "2",
-                                                      "DISTANCE_METRIC",
-                                                      "L2"};
-    index_ = CreateIndex(memory, 0, "i", Schema::Parse(definition).value()).value();
+  // Spaces separate the arguments of FT.CREATE.
+  explicit MemoryIndex(std::string_view definition =
+                           "SCHEMA f TEXT t TAG INDEXMISSING n NUMERIC g GEO "
+                           "v VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2") {
+    std::vector<std::string_view> arguments;
+    while (!definition.empty()) {
+      const std::string_view word =
+          arguments.emplace_back(definition.substr(0, definition.find(' ')));
+      definition.remove_prefix(std::min(word.size() + 1, definition.size()));
+    }
+    index_ = CreateIndex(memory, 0, "i", Schema::Parse(arguments).value()).value();
+  }
+
+  const Index& index() const { return index_; }
+
+  void Remove(const std::string& key) {
+    CHECK(memory.Open(key, types::Type::kHash).value().Remove().ok());
+    CHECK(Indexer(*this, index_).Reindex(key).ok());
   }
 
   void Add(const std::string& key,
@@ -63,7 +58,7 @@ class MemoryIndex final : public Store, public TimeSlice {
   // Returns the first ten hits. `memory` then holds the counts of this query alone.
   Result<Answer> Search(std::string_view text, std::string_view sort_by = {}, int dialect = 2) {
     memory.accesses = memory.scans = slices = most_accesses_in_slice = 0;
-    const QueryOptions options{.dialect = dialect, .parameters = {{"q", "aa"}}};
+    const QueryOptions options{.dialect = dialect, .parameters = {{"q", parameter}}};
     ASSIGN_OR_RETURN(const Query query, Query::Parse(text, index_.schema, options));
     CHECK(!query.Describe(index_.schema).empty());
     Ranking::Order order{.count = 10};
@@ -81,6 +76,7 @@ class MemoryIndex final : public Store, public TimeSlice {
       most_accesses_in_slice =
           std::max<std::uint64_t>(most_accesses_in_slice, memory.accesses - accesses_before);
     }
+    accounts.assign(context.clauses().begin(), context.clauses().end());
     Answer answer{ranking.total(), {}};
     for (const Hit& hit : ranking.hits()) answer.hits.emplace_back(hit.match.id, hit.match.score);
     return answer;
@@ -106,6 +102,8 @@ class MemoryIndex final : public Store, public TimeSlice {
   Status Retain(std::size_t /*bytes*/) override { return OkStatus(); }
 
   types::MemoryRecords memory{1};
+  std::string parameter = "aa";   // the value of $q
+  std::vector<Account> accounts;  // of the clauses of the latest query
   std::uint64_t steps_per_slice = UINT64_MAX;
   std::uint64_t slices = 0;
   std::uint64_t most_accesses_in_slice = 0;

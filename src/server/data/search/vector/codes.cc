@@ -4,8 +4,10 @@
 #include <bit>
 #include <cmath>
 #include <limits>
+#include <utility>
 
 #include "base/coding.h"
+#include "search/schema.h"
 #include "search/vector/dot_product.h"
 
 namespace beachdb::search {
@@ -66,10 +68,39 @@ DistanceBounds BoundsFromCosine(Metric metric, double a, double b, double least,
 
 }  // namespace
 
-void AppendCode(const Vector& vector, std::string& out) {
+CodeKind CodeKindOf(const Schema& schema, const Field& field) {
+  return schema.format != IndexFormat::kFoldedCase && field.vector.dimensions <= kExactDimensionsMax
+             ? CodeKind::kExact
+             : CodeKind::kRounded;
+}
+
+std::size_t CodeBytes(std::size_t dimensions) {
+  const std::size_t blocks = (dimensions + kBlockDimensions - 1) / kBlockDimensions;
+  return kCodeHeaderBytes + blocks * (1 + kBlockDimensions);
+}
+
+std::optional<DecodedCode> DecodeCode(std::string_view code, std::size_t dimensions) {
+  if (code.size() != CodeBytes(dimensions)) return std::nullopt;
+  DecodedCode decoded{LoadFixed<double>(code.data()), Vector(dimensions)};
+  if (!(decoded.length >= 0)) return std::nullopt;
+  const char* const scales = code.data() + kCodeHeaderBytes;
+  const char* const elements = scales + (code.size() - kCodeHeaderBytes) / (1 + kBlockDimensions);
+  for (std::size_t i = 0; i < dimensions; ++i) {
+    const int element = LoadFixed<std::int8_t>(elements + i) *
+                        LoadFixed<std::uint8_t>(scales + i / kBlockDimensions);
+    decoded.direction[i] = element * (1 / kDirectionLength);
+  }
+  return decoded;
+}
+
+void AppendCode(const Vector& vector, std::string& out, CodeKind kind) {
+  if (kind == CodeKind::kExact) {
+    for (const double element : vector) PutFixed64(out, std::bit_cast<std::uint64_t>(element));
+    return;
+  }
   const PolarVector polar(vector);
   const std::size_t start = out.size();
-  out.resize(start + kCodeHeaderBytes + polar.blocks + polar.direction.size());
+  out.resize(start + CodeBytes(vector.size()));
   char* const code = out.data() + start;
   char* const scales = code + kCodeHeaderBytes;
   char* const elements = scales + polar.blocks;
@@ -96,8 +127,11 @@ void AppendCode(const Vector& vector, std::string& out) {
 }
 
 struct Probe::Query {
-  Query(Metric query_metric, const PolarVector& polar)
-      : metric(query_metric), blocks(polar.blocks), length(polar.length) {
+  Query(Metric query_metric, const PolarVector& polar, Vector exact_vector)
+      : metric(query_metric),
+        blocks(polar.blocks),
+        length(polar.length),
+        whole(std::move(exact_vector)) {
     direction.reserve(polar.direction.size());
     double squared_error = 0;
     for (const double exact : polar.direction) {
@@ -112,16 +146,34 @@ struct Probe::Query {
   Metric metric;
   std::size_t blocks;
   double length;
+  Vector whole;  // It is empty unless the codes are exact.
   std::vector<std::int16_t> direction;
   double error = 0;  // the length of the rounding error, as a fraction of kDirectionLength
 };
 
-Probe::Probe(Metric metric, const Vector& query)
-    : query_(std::make_unique<const Query>(metric, PolarVector(query))) {}
+Probe::Probe(Metric metric, const Vector& query, CodeKind kind)
+    : query_(std::make_unique<const Query>(metric, PolarVector(query),
+                                           kind == CodeKind::kExact ? query : Vector())) {}
 
 Probe::~Probe() = default;
 
+std::optional<DistanceBounds> Probe::BoundsOfExact(std::string_view codes) const {
+  Vector vector(query_->whole.size());
+  double nearest = kUnbounded;
+  do {
+    if (codes.size() < vector.size() * sizeof(double)) return std::nullopt;
+    for (double& element : vector) {
+      element = LoadFixed<double>(codes.data());
+      if (!std::isfinite(element)) return std::nullopt;
+      codes.remove_prefix(sizeof element);
+    }
+    nearest = std::min(nearest, Distance(query_->metric, query_->whole, vector));
+  } while (!codes.empty());
+  return DistanceBounds{nearest, nearest};
+}
+
 std::optional<DistanceBounds> Probe::BoundsOf(std::string_view codes) const {
+  if (!query_->whole.empty()) return BoundsOfExact(codes);
   constexpr double kUnit = 1 / kDirectionLength;
   const Query& query = *query_;
   const std::size_t code_bytes = kCodeHeaderBytes + query.blocks * (1 + kBlockDimensions);

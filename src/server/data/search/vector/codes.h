@@ -9,8 +9,14 @@
 //   10 + B   32 B     elements   signed, and padded with zeros
 //
 // The elements times their scales approximate the vector, resized to a length of 127 * 255.
+//
+// A vector of at most four dimensions has an exact code instead, which consists of its elements as
+// doubles. Such vectors are often coordinates, which lie too close together for eight bits.
 #pragma once
 
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,10 +26,29 @@
 
 namespace beachdb::search {
 
+struct Field;
+struct Schema;
+
+enum class CodeKind : std::uint8_t { kRounded, kExact };
+inline constexpr std::uint32_t kExactDimensionsMax = 4;
+CodeKind CodeKindOf(const Schema& schema, const Field& field);
+
 // Appends the code of a vector. The result is the same on every processor.
-void AppendCode(const Vector& vector, std::string& out);
+void AppendCode(const Vector& vector, std::string& out, CodeKind kind = CodeKind::kRounded);
+
+// The next two functions concern rounded codes.
+std::size_t CodeBytes(std::size_t dimensions);
+struct DecodedCode {
+  double length = 0;  // It may be infinite.
+  Vector direction;   // Its length is about 1, or 0.
+};
+// Returns nullopt if the code is malformed.
+std::optional<DecodedCode> DecodeCode(std::string_view code, std::size_t dimensions);
 
 struct DistanceBounds {
+  // Returns the middle of the bounds, or 0 if they are infinite.
+  double estimate() const { return std::isfinite(lower + upper) ? (lower + upper) / 2 : 0; }
+
   double lower = 0;
   double upper = 0;
 };
@@ -31,7 +56,7 @@ struct DistanceBounds {
 // Compares codes with the vector of a query. It is thread-safe.
 class Probe {
  public:
-  Probe(Metric metric, const Vector& query);
+  Probe(Metric metric, const Vector& query, CodeKind kind = CodeKind::kRounded);
   ~Probe();
 
   // Returns bounds of the smallest Distance between the query and the vectors of one or more
@@ -41,6 +66,9 @@ class Probe {
 
  private:
   struct Query;
+
+  std::optional<DistanceBounds> BoundsOfExact(std::string_view codes) const;
+
   std::unique_ptr<const Query> query_;
 };
 

@@ -8,6 +8,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "search/cells/cell_checker.h"
 #include "search/index_state.h"
 #include "search/row.h"
 #include "search/write/description.h"
@@ -48,7 +49,13 @@ class IndexCheck {
       Note("its counters differ from its entry lists");
     RETURN_IF_ERROR(CheckCount(IndexKeys::Kind::kRow, listed_.documents, "rows"));
     RETURN_IF_ERROR(CheckCount(IndexKeys::Kind::kPosting, listed_.postings, "postings"));
-    return CheckCount(IndexKeys::Kind::kDue, listed_due_records_, "due records");
+    RETURN_IF_ERROR(CheckCount(IndexKeys::Kind::kDue, listed_due_records_, "due records"));
+    for (std::size_t i = 0; i < index_.schema.fields.size(); ++i) {
+      const Field& field = index_.schema.fields[i];
+      if (HasCells(index_.schema, field))
+        RETURN_IF_ERROR(CheckCells(records_, keys_, {keys_, static_cast<FieldNumber>(i), field}));
+    }
+    return OkStatus();
   }
 
   void Note(std::string_view problem) const {

@@ -118,7 +118,8 @@ Status Describer::AddField(FieldNumber number, const FieldValues& values, const 
     RETURN_IF_ERROR(records_.Spend(kEncodingWorkPerDimension * field.vector.dimensions *
                                    values.vectors.size()));
     std::string codes;
-    for (const Vector& vector : values.vectors) AppendCode(vector, codes);
+    for (const Vector& vector : values.vectors)
+      AppendCode(vector, codes, CodeKindOf(schema_, field));
     RETURN_IF_ERROR(AddPosting(PlainTerm(TermKind::kVector), std::move(codes), postings));
   }
   for (const auto& [term, value] : postings) entry.terms.emplace_back(term);

@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "search/catalog.h"
+#include "search/index_state.h"
 #include "search/write/entry_list.h"
 #include "search/write/indexer.h"
 #include "types/body_keys.h"
@@ -39,6 +40,8 @@ Result<std::uint64_t> EstimateIndexedSize(types::Records& records, const IndexKe
 }
 
 std::uint64_t IndexedSizeOfPut(std::string_view engine_key, std::string_view value) {
+  // Such a record serves many documents, and is written again for each of them.
+  if (IsRewrittenByDeletions(engine_key)) return 0;
   return engine_key.starts_with(types::kLastIndexKey) ? sizeof(DocumentId) + value.size() : 0;
 }
 

@@ -57,6 +57,7 @@ Status Indexer::Reindex(std::string_view key, IfTooLarge if_too_large) {
   counters.words += entries.words() - former.words();
   counters.postings += entries.postings() - former.postings();
   RETURN_IF_ERROR(WritePostings(former, description));
+  RETURN_IF_ERROR(WriteCells(former, description));
   RETURN_IF_ERROR(WriteDueRecords(former, entries, counters));
   if (counters != before) RETURN_IF_ERROR(counters.Write(records_, keys_));
 
@@ -136,6 +137,25 @@ Status Indexer::WritePostings(const EntryList& former, const Description& descri
       RETURN_IF_ERROR(
           records_.Put({keys_.Posting(field, term, description.entries.document), value}));
     }
+  }
+  return OkStatus();
+}
+
+Status Indexer::WriteCells(const EntryList& former, const Description& description) {
+  const std::vector<Field>& fields = index_.schema.fields;
+  const auto writer_of = [&](FieldNumber field) -> CellWriter& {
+    return cell_writers_.try_emplace(field, records_, keys_, field, fields[field]).first->second;
+  };
+  for (const FieldEntry& before : former.fields) {
+    const FieldEntry* const now = description.entries.Find(before.number);
+    if (now != nullptr && now->digest == before.digest) continue;
+    if (before.number < fields.size() && HasCells(index_.schema, fields[before.number]))
+      RETURN_IF_ERROR(writer_of(before.number).Remove(former.document));
+  }
+  for (const auto& [field, postings] : description.changed) {
+    if (!HasCells(index_.schema, fields[field])) continue;
+    if (const auto codes = postings.find(PlainTerm(TermKind::kVector)); codes != postings.end())
+      RETURN_IF_ERROR(writer_of(field).Add(description.entries.document, codes->second));
   }
   return OkStatus();
 }

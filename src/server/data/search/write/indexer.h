@@ -6,12 +6,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "beachdb/result.h"
 #include "search/catalog.h"
+#include "search/cells/cell_writer.h"
 #include "search/index_state.h"
 #include "search/source.h"
 #include "search/store.h"
@@ -56,6 +58,7 @@ class Indexer {
   Result<DocumentId> AssignId(std::string_view key, Counters& counters);
   Status NoteFailure(std::string_view key, std::string reason);
   Status WritePostings(const EntryList& former, const Description& description);
+  Status WriteCells(const EntryList& former, const Description& description);
   Status WriteDueRecords(const EntryList& former, const EntryList& entries, Counters& counters);
   Status RemoveDocument(DocumentId document, const KeyRemover& remove);
   Status UpdateCounters(const std::function<void(Counters&)>& change);
@@ -67,6 +70,7 @@ class Indexer {
   Source source_;
   Describer describer_;
   std::string former_bytes_;
+  std::map<FieldNumber, CellWriter> cell_writers_;
 };
 
 }  // namespace beachdb::search
