@@ -498,13 +498,16 @@ bench-types: ## commands and BullMQ beside Redis, Valkey and Kvrocks: 35 minutes
 	@scripts/bench/bench-types $(ARGS)
 
 .PHONY: bench-search
-bench-search: ## JSON and search beside Kvrocks and NumPy: 5 minutes; ARGS=sections and options
+bench-search: ## JSON, search and vectors beside Kvrocks, NumPy, Redis and pgvector: 40 minutes; ARGS=sections and options
 	@$(call build,beachd bench_load,test)
 	@$(need_kvrocks)
+	@$(need_redis)
+	@$(if $(POSTGRES),,scripts/setup/install-conda-packages postgres postgresql pgvector)
 	@scripts/setup/install-packages --only python3-venv
 	@scripts/setup/install-python-tools bench/search/requirements.txt build/python-search
-	@[ -f build/search-corpus/embeddings.f32 ] || { scripts/setup/install-packages --only wordnet-base && \
-	  build/python-search/bin/python -B bench/search/embed_corpus.py /usr/share/wordnet build/search-corpus; }
+	@[ -f build/search-corpus/vectors.f32 ] || { scripts/setup/install-packages --only wordnet-base dict-gcide && \
+	  build/python-search/bin/python -B bench/search/embed_corpus.py /usr/share/wordnet /usr/share/dictd/gcide.dict.dz \
+	  build/search-corpus; }
 	@scripts/bench/bench-search $(ARGS)
 
 .PHONY: bench-instructions

@@ -8,6 +8,7 @@ from pathlib import Path
 from harness.command_line import prepare_run
 from harness.machine import describe_commit, describe_machine, first_line
 from harness.processes import BenchError
+from search_cells import measure_millions, measure_peers, measure_recall
 from search_checkpoints import measure_checkpoints
 from search_rates import measure_documents, measure_queries
 from search_setup import Servers, parse_search_setup
@@ -19,6 +20,9 @@ MEASUREMENTS = {
     "queries": measure_queries,
     "checkpoints": measure_checkpoints,
     "vectors": measure_vectors,
+    "recall": measure_recall,
+    "peers": measure_peers,
+    "millions": measure_millions,
     "memory": measure_memory,
     "churn": measure_churn,
     "expiry": measure_expiry,
@@ -28,6 +32,7 @@ MEASUREMENTS = {
 def main() -> int:
     setup = parse_search_setup()
     programs = [setup.beachd, *([setup.kvrocks] if {"documents", "queries"} & set(setup.sections) else [])]
+    programs += [setup.redis, f"{setup.postgres}/postgres"] if "peers" in setup.sections else []
     clients = [setup.bench_load] if "vectors" in setup.sections else []
     prepare_run("bench-search", "bench-search", programs + clients, [setup.directory, str(setup.corpus)])
     print(

@@ -1,10 +1,13 @@
-"""Prepares the texts and embeddings of the search benchmark: embed_corpus.py WORDNET_FOLDER CORPUS_FOLDER.
+"""Prepares the texts and embeddings of the search benchmark: embed_corpus.py WORDNET_FOLDER GCIDE_FILE CORPUS_FOLDER.
 
-The texts are the definitions and example sentences of WordNet 3.0, copyright 2006 by Princeton University. The model is
+The texts are the definitions and example sentences of WordNet 3.0, copyright 2006 by Princeton University. The
+embeddings also cover phrases of the GNU Collaborative International Dictionary of English. The model is
 sentence-transformers/all-MiniLM-L6-v2, in the quantized ONNX form of Xenova/all-MiniLM-L6-v2.
 """
 
+import gzip
 import itertools
+import re
 import sys
 from pathlib import Path
 
@@ -14,7 +17,7 @@ from huggingface_hub import hf_hub_download  # type: ignore[import]
 from tokenizers import Tokenizer  # type: ignore[import]
 
 MODEL = "Xenova/all-MiniLM-L6-v2"
-EMBEDDINGS = 100_200  # The benchmark stores 100,000, and uses the others as queries.
+EMBEDDINGS = 301_000  # The benchmark stores 300,000, and uses the others as queries.
 BATCH = 32
 
 
@@ -25,6 +28,12 @@ def read_glosses(wordnet: Path) -> list[str]:
         for line in (wordnet / f"data.{part}").read_text().splitlines():
             texts.update(text.strip(' "').replace('"', "") for text in line.partition(" | ")[2].split(";"))
     return sorted(text for text in texts if " " in text)
+
+
+def read_phrases(gcide: Path) -> list[str]:
+    """Returns the sentences and clauses of at least four plain words."""
+    text = " ".join(gzip.decompress(gcide.read_bytes()).decode("latin-1").split())
+    return [part.strip() for part in re.split(r"[.;\[\]]", text) if re.fullmatch(r"(?: [A-Za-z][a-z]*,?){4,}", part)]
 
 
 def write_embeddings(texts: list[str], path: Path) -> None:
@@ -53,13 +62,13 @@ def write_embeddings(texts: list[str], path: Path) -> None:
 
 
 def main() -> None:
-    if len(sys.argv) != 3:
+    if len(sys.argv) != 4:
         sys.exit(__doc__)
-    wordnet, corpus = map(Path, sys.argv[1:])
+    wordnet, gcide, corpus = map(Path, sys.argv[1:])
     corpus.mkdir(parents=True, exist_ok=True)
     texts = read_glosses(wordnet)
     (corpus / "texts.txt").write_text("\n".join(texts))
-    write_embeddings(texts, corpus / "embeddings.f32")
+    write_embeddings(texts + read_phrases(gcide), corpus / "vectors.f32")
 
 
 if __name__ == "__main__":

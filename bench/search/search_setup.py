@@ -18,6 +18,9 @@ SECTIONS = {
     "queries": "tag and range queries, beside Kvrocks",
     "checkpoints": "LangGraph's latest checkpoint among many and among few, and the restart with and without its index",
     "vectors": "the ten nearest vectors beside NumPy, and the latency of GET and SET during these queries",
+    "recall": "the recall of HNSW after skewed insertions and replacements, and with filters",
+    "peers": "the CPU time and memory of HNSW beside an exact scan, Redis's vector sets and pgvector",
+    "millions": "HNSW with ten times as many synthetic vectors",
     "memory": "the peak memory with indexed data of ten times the option memory",
     "churn": "a query for a tag whose documents are constantly replaced",
     "expiry": "a query after many indexed keys have expired together",
@@ -25,6 +28,8 @@ SECTIONS = {
 ENVIRONMENT = """environment (the defaults are what `make bench-search` installs into build):
   BEACHDB_BIN_DIR  the folder of beachd and bench_load (bin)
   KVROCKS          the program kvrocks
+  REDIS            the program redis-server
+  POSTGRES         the folder of the programs of PostgreSQL with pgvector
   CORPUS           the folder of the texts and embeddings (build/search-corpus)
   DIR              the folder for the data (build)"""
 
@@ -37,12 +42,15 @@ class SearchSetup:
     keys: int
     checkpoints: int
     vectors: int
+    embeddings: int
     memory: int
     expiring: int
     beachd_options: list[str]
     beachd: str
     bench_load: str
     kvrocks: str
+    redis: str
+    postgres: str
     corpus: Path
     directory: str
 
@@ -73,6 +81,10 @@ class Servers(ExitStack):
     def kvrocks(self) -> Node:
         return self._start(self._setup.kvrocks, KVROCKS_OPTIONS)
 
+    def redis(self) -> Node:
+        durable = ["--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0", "--save", ""]
+        return self._start(self._setup.redis, durable)
+
     def _start(self, program: str, options: Sequence[str]) -> Node:
         directory = Path(tempfile.mkdtemp(prefix=f"{Path(program).name}-", dir=self._directory))
         return self.enter_context(running_server([program, *options], directory))
@@ -91,6 +103,7 @@ def parse_search_setup() -> SearchSetup:
         ("keys", 20_000, "documents, queries: number of keys"),
         ("checkpoints", 1_000_000, "checkpoints: size of the large database, of which the small one has a hundredth"),
         ("vectors", 100_000, "vectors: number of stored vectors"),
+        ("embeddings", 300_000, "recall, peers, millions: number of real embeddings"),
         ("memory", 32, "memory: the option memory in MiB"),
         ("expiring", 1_000_000, "expiry: number of keys that expire together"),
     )
@@ -102,6 +115,8 @@ def parse_search_setup() -> SearchSetup:
         beachd=built_program("beachd"),
         bench_load=built_program("bench_load"),
         kvrocks=os.environ.get("KVROCKS") or "build/conda/kvrocks/bin/kvrocks",
+        redis=os.environ.get("REDIS") or "build/conda/redis-server/bin/redis-server",
+        postgres=os.environ.get("POSTGRES") or "build/conda/postgres/bin",
         corpus=Path(os.environ.get("CORPUS") or "build/search-corpus"),
         directory=data_folder(),
     )

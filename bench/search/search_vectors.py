@@ -12,9 +12,8 @@ from harness.report import Table, Target, progress, target_row, target_table
 from harness.resp import Client, encode, expect
 from search_load import create_index, for_ms, pipelines, send, store, timed
 from search_setup import SearchSetup, Servers
+from vector_stores import DIMENSIONS, NEAREST
 
-DIMENSIONS = 384
-NEAREST = 10
 QUERIES = 200  # the last embeddings of the corpus, which are never stored
 QUERIES_PER_ROUND = 20
 QUERYING_CLIENTS = 4
@@ -58,7 +57,7 @@ def _measure_bystanders(setup: SearchSetup, node: Node, queries: list[bytes]) ->
 
 
 def measure_vectors(setup: SearchSetup, servers: Servers) -> list[Table]:
-    embeddings = np.fromfile(setup.corpus / "embeddings.f32", dtype="<f4").reshape(-1, DIMENSIONS)
+    embeddings = np.fromfile(setup.corpus / "vectors.f32", dtype="<f4").reshape(-1, DIMENSIONS)
     if setup.vectors > len(embeddings) - QUERIES:
         raise BenchError(f"the corpus has too few embeddings: use at most --vectors {len(embeddings) - QUERIES}")
     matrix, probes = embeddings[: setup.vectors], embeddings[-QUERIES:]
