@@ -79,6 +79,18 @@ SIM_TEST(SearchQueriesTest, ATimeoutFailsTheQueryInsteadOfShorteningItsResult) {
   EXPECT_EQ(patient.Finish(), "[1000]");
 }
 
+SIM_TEST(SearchQueriesTest, TheWaitForAnIndexOrAFieldDoesNotCountTowardsTheTimeout) {
+  AddIndex(*this);
+  // The query pauses, so it checks its timeout. The wait for a backfill takes at least 20 ms.
+  std::string tags = "{t*";
+  for (int i = 1; i < 30; ++i) tags += "|t*";
+  const auto count_after = [&](std::string_view change, std::string_view field) {
+    return Ask(fmt::format("{}\nFT.SEARCH j @{}:{}}} LIMIT 0 0 TIMEOUT 19", change, field, tags));
+  };
+  EXPECT_EQ(count_after("FT.CREATE j SCHEMA tag TAG", "tag"), "OK, [1000]");
+  EXPECT_EQ(count_after("FT.ALTER j SCHEMA ADD tag AS added TAG", "added"), "OK, [1000]");
+}
+
 SIM_TEST(SearchQueriesTest, AQueryThatNeedsTooMuchMemoryIsRefused) {
   AddIndex(*this);
   constexpr const char* kSortAll = "FT.SEARCH i * NOCONTENT SORTBY text LIMIT 999 1";

@@ -127,7 +127,8 @@ Status QueryTask::CheckTimeout(const Call& call) const {
       (call.service.clock.MonotonicNanos() - started_at_) / kMillisecond < timeout_ms_)
     return OkStatus();
   return InvalidArgument(fmt::format(
-      "Timeout limit was reached: the query needs more than {} ms; narrow it, or raise TIMEOUT",
+      "Timeout limit was reached: the query ran for more than {} ms, not counting any wait for "
+      "its index; narrow it, or raise TIMEOUT",
       timeout_ms_));
 }
 
