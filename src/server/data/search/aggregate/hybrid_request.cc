@@ -158,12 +158,30 @@ Status TakeCombine(Words& rest, HybridRequest& request) {
   return OkStatus();
 }
 
+// Returns the error for a word after VSIM that is neither a step nor an option of the command.
+Error MisplacedHybridArgument(std::string_view word) {
+  if (protocol::Is(word, "dialect"))
+    return InvalidQuery(
+        "FT.HYBRID does not support DIALECT: omit it, as its queries use dialect 2");
+  constexpr std::pair<std::string_view, std::string_view> kCountedOptions[] = {
+      {"WINDOW", "RRF or LINEAR"}, {"CONSTANT", "RRF"}, {"ALPHA", "LINEAR"},
+      {"BETA", "LINEAR"},          {"K", "KNN"},        {"EF_RUNTIME", "KNN"},
+      {"RADIUS", "RANGE"},         {"EPSILON", "RANGE"}};
+  for (const auto& [option, owner] : kCountedOptions) {
+    if (!protocol::Is(word, protocol::Lower(option))) continue;
+    return InvalidQuery(
+        fmt::format("{0} is an option of {1}: the count after {1} must include {0} and its value",
+                    option, owner));
+  }
+  return UnknownHybridArgument(word, "FT.HYBRID");
+}
+
 Status TakeHybridStepOrOption(Words& rest, HybridRequest& request) {
   if (TakeKeyword(rest, "nosort")) return OkStatus();  // It allows any order.
   const bool is_option = StartsWithKeyword(rest, "params") || StartsWithKeyword(rest, "timeout");
   ASSIGN_OR_RETURN(const bool is_known,
                    is_option ? request.options.Take(rest) : request.steps.TakeStep(rest));
-  return is_known ? OkStatus() : UnknownHybridArgument(rest.front(), "FT.HYBRID");
+  return is_known ? OkStatus() : MisplacedHybridArgument(rest.front());
 }
 
 Status RefuseDistances(const Query& query, std::string_view place) {
