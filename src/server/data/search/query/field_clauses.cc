@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -96,25 +97,50 @@ Result<Clause> ParseVectorRange(QueryText& text, FieldNumber field) {
   return Clause{clause::VectorRange{{field, blob, std::nullopt}, radius}};
 }
 
+// Returns whether the next word of a tag is a parameter. After the first word, a `$` is an ordinary
+// byte unless PARAMS has the name, as in `{costs $5}`.
+bool AtLaterParameter(QueryText& text) {
+  const std::string_view before = text.rest();
+  if (text.options().dialect != 2 || !before.starts_with('$')) return false;
+  text.rest().remove_prefix(1);
+  const bool is_known = text.options().parameters.contains(text.TakeWord());
+  text.rest() = before;
+  return is_known;
+}
+
+// Takes a tag without quotes. Each of its words may be a parameter.
+Result<std::string> TakeBareTag(QueryText& text) {
+  constexpr std::string_view kEndsOfTag = "|{}*";
+  std::string_view& rest = text.rest();
+  std::string tag;
+  std::optional<std::size_t> size;  // without the trailing spaces
+  bool follows_space = false;
+  while (!rest.empty() && kEndsOfTag.find(rest.front()) == std::string::npos) {
+    if (size ? follows_space && AtLaterParameter(text) : rest.starts_with('$')) {
+      ASSIGN_OR_RETURN(const std::string word, text.TakeLiteralParameter());
+      size = tag.append(word).size();
+      if (rest.empty() || !IsQuerySpace(rest.front())) break;
+      continue;
+    }
+    follows_space = IsQuerySpace(rest.front());
+    if (StartsWithEscape(rest)) rest.remove_prefix(1);
+    tag += rest.front();
+    rest.remove_prefix(1);
+    if (!follows_space) size = tag.size();
+  }
+  if (!size) return text.SyntaxError("expected a tag");
+  tag.resize(*size);
+  return tag;
+}
+
 Result<std::string> TakeTagValue(QueryText& text) {
   text.Take("");
-  std::string_view& rest = text.rest();
-  if (rest.starts_with('$')) return text.TakeLiteralParameter();
+  const std::string_view rest = text.rest();
   if (rest.starts_with('"') || (rest.starts_with('\'') && text.options().dialect == 2)) {
     ASSIGN_OR_RETURN(const std::string_view quoted, text.TakeQuoted());
     return WithoutEscapes(quoted);
   }
-  std::string tag;
-  constexpr std::string_view kEndsOfTag = "|{}*";
-  std::size_t size = 0;  // without the trailing spaces
-  for (; !rest.empty() && kEndsOfTag.find(rest[0]) == std::string::npos; rest.remove_prefix(1)) {
-    if (!IsQuerySpace(rest.front())) size = tag.size() + 1;
-    if (StartsWithEscape(rest)) rest.remove_prefix(1);
-    tag += rest.front();
-  }
-  if (size == 0) return text.SyntaxError("expected a tag");
-  tag.resize(size);
-  return tag;
+  return TakeBareTag(text);
 }
 
 Result<Clause> ParseOneTag(QueryText& text, FieldNumber number) {

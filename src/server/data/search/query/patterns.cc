@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "base/utf8.h"
 #include "protocol/words.h"
 #include "search/query/collector.h"
 #include "search/query/fuzzy.h"
@@ -19,15 +20,57 @@
 namespace beachdb::search {
 namespace {
 
-Result<WordVerdict> JudgeBy(QueryContext& context, const clause::Glob& glob,
-                            std::string_view word) {
-  constexpr std::uint64_t kStepsMax = 1u << 24, kStepWork = 4;
+constexpr std::uint64_t kGlobStepsMax = 1u << 24;
+
+std::string_view AfterFirstCharacter(std::string_view text) {
+  return text.substr(std::max<std::size_t>(Utf8Length(text), 1));
+}
+
+// Works like GlobMatcher::Advance, except that `?` stands for a whole UTF-8 character.
+std::optional<bool> FitsByCharacters(std::string_view glob, std::string_view word,
+                                     std::uint64_t& steps) {
+  std::string_view after_star, left_by_star;  // where to continue after a mismatch
+  while (!word.empty()) {
+    if (steps++ >= kGlobStepsMax) return std::nullopt;
+    const std::size_t size = glob.starts_with('\\') ? 2 : 1;
+    if (glob.starts_with('*')) {
+      after_star = glob = glob.substr(1);
+      left_by_star = word;
+      if (glob.empty()) return true;
+    } else if (glob.starts_with('?')) {
+      glob.remove_prefix(1);
+      word = AfterFirstCharacter(word);
+    } else if (glob.size() >= size && glob[size - 1] == word.front()) {
+      glob.remove_prefix(size);
+      word.remove_prefix(1);
+    } else if (!after_star.empty()) {
+      glob = after_star;
+      word = left_by_star = AfterFirstCharacter(left_by_star);
+    } else {
+      return false;
+    }
+  }
+  steps += glob.size();
+  return glob.find_first_not_of('*') == std::string_view::npos;
+}
+
+// In Redis, `?` is a byte of a tag, but a character of a word. Release 0.5.0 promised a byte for
+// both, so a word fits if either reading does.
+Result<WordVerdict> JudgeByGlob(QueryContext& context, const clause::Pattern& pattern,
+                                std::string_view word) {
+  constexpr std::uint64_t kStepWork = 4;
+  const std::string_view glob = std::get<clause::Glob>(pattern.form).text;
   std::uint64_t steps = 0;
-  const std::optional<bool> fits = protocol::GlobMatcher(glob.text, word).Advance(steps, kStepsMax);
+  std::optional<bool> fits = protocol::GlobMatcher(glob, word).Advance(steps, kGlobStepsMax);
+  if (fits == false && pattern.IsOnText(context.schema())) {
+    const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80; };
+    if (!std::ranges::all_of(word, is_ascii) && glob.find('?') != std::string_view::npos)
+      fits = FitsByCharacters(glob, word, steps);
+  }
   RETURN_IF_ERROR(context.Spend(kStepWork * steps));
   if (fits) return WordVerdict{*fits};
   return InvalidQuery(
-      fmt::format("a pattern needs over {} comparisons for one word: shorten it", kStepsMax));
+      fmt::format("a pattern needs over {} comparisons for one word: shorten it", kGlobStepsMax));
 }
 
 Result<WordVerdict> JudgeBy(QueryContext& context, const clause::Fuzzy& fuzzy,
@@ -212,7 +255,11 @@ Account& AccountOf(QueryContext& context, const clause::Pattern& pattern, Demand
 
 Result<WordVerdict> JudgeWord(QueryContext& context, const clause::Pattern& pattern,
                               std::string_view word) {
-  return std::visit([&](const auto& form) { return JudgeBy(context, form, word); }, pattern.form);
+  if (const auto* const fuzzy = std::get_if<clause::Fuzzy>(&pattern.form))
+    return JudgeBy(context, *fuzzy, word);
+  if (const auto* const list = std::get_if<clause::TagList>(&pattern.form))
+    return JudgeBy(context, *list, word);
+  return JudgeByGlob(context, pattern, word);
 }
 
 Result<MatcherPtr> MatchClause(QueryContext& context, const clause::Pattern& pattern,

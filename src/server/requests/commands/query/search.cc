@@ -63,6 +63,8 @@ struct SearchArguments {
 };
 
 Error UnknownSearchOption(std::string_view word) {
+  if (protocol::Is(word, "withcursor"))
+    return InvalidArgument("FT.SEARCH does not support WITHCURSOR: use FT.AGGREGATE, or LIMIT");
   for (const std::string_view name :
        {"EXPLAINSCORE", "EXPANDER", "PAYLOAD", "WITHPAYLOADS", "FORMAT"}) {
     if (protocol::Is(word, protocol::Lower(name)))
@@ -149,7 +151,9 @@ Status ResolveDefaultReturn(const OpenedQuery& opened, std::optional<std::string
     output.values.push_back({opened.query.distance_names[i], {}, i});
   if (!sort_by || !output.order.key->field) return OkStatus();
   const search::Schema& schema = opened.index.schema;
-  if (!schema.is_on_json) return OkStatus();
+  // A hash already shows the field under this name, unless the name is an alias.
+  if (!schema.is_on_json && schema.fields[*output.order.key->field].identifier == *sort_by)
+    return OkStatus();
   return AddReturnedValue(opened, *sort_by, *sort_by, output);
 }
 
