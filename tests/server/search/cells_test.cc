@@ -65,6 +65,33 @@ SIM_TEST(SearchCellsTest, ExpiredVectorsAreMaskedAndTheResultStaysFull) {
   ExpectSound(db());
 }
 
+SIM_TEST(SearchCellsTest, DocumentsWithThousandsOfVectorsCostNoMoreThanTheirVectors) {
+  settings.max_request_size = 16u << 20;
+  Ask("FT.CREATE i ON JSON SCHEMA $[*] AS v VECTOR HNSW 6 TYPE UINT8 DIM 6 DISTANCE_METRIC L2");
+  const auto work_of = [this](const char* key, int count) {
+    std::string text = "[[109,102,97,97,97,97]";
+    for (int n = 1; n < count; ++n)
+      text += fmt::format(",[{},{},{},{},1,1]", n % 7, n % 251, n % 13, n % 97);
+    const std::uint64_t before = db().GetStats().user_bytes_written;
+    EXPECT_EQ(Connect().AskWords({"JSON.SET", key, "$", text + "]"}), "OK");
+    return db().GetStats().user_bytes_written - before;
+  };
+  const std::uint64_t small = work_of("7", 500);
+  EXPECT_LT(work_of("8", 5000), 20 * small);
+  work_of("9", 5000);
+  EXPECT_EQ(Ask(std::string("DEL 9\n") + kNearest), std::string("1, ") + kNearestReply);
+  ExpectSound(db());
+}
+
+SIM_TEST(SearchCellsTest, APatternHasTheSameScoreInTheFilterOfNeighbours) {
+  Ask("FT.CREATE i SCHEMA t TEXT v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2");
+  Ask("EVAL \"for n = 1, 4000 do redis.call('HSET', n, 'v', 'a', 't', n % 3 == 1 and 'app' .. n or "
+      "'pear') end\" 0");
+  const std::string alone = Ask("FT.SEARCH i app* WITHSCORES NOCONTENT LIMIT 0 1");
+  EXPECT_THAT(Ask("FT.SEARCH i 'app*=>[KNN 1 @v $q]' PARAMS 2 q a WITHSCORES NOCONTENT DIALECT 2"),
+              testing::EndsWith(alone.substr(alone.find(' '))));
+}
+
 SIM_TEST(SearchCellsTest, AFullDiskAdmitsTheDeletionOfVectors) {
   Fill(Connect());
   CutPower();

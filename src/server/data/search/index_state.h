@@ -52,7 +52,7 @@ struct Backfill {
 };
 
 // Returns whether the engine key belongs to the counters or the cells of an index. Deleting a
-// document rewrites those, so such a put must be possible on a full disk.
+// document writes to those, so such a put must be possible on a full disk.
 bool IsRewrittenByDeletions(std::string_view key);
 
 }  // namespace beachdb::search

@@ -1,9 +1,9 @@
 #include "search/cells/cell_checker.h"
 
 #include <algorithm>
-#include <cmath>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -27,7 +27,11 @@ class CellCheck {
     const std::string codes = keys_.Postings(tree_.field, PlainTerm(TermKind::kVector));
     RETURN_IF_ERROR(CheckCount(codes, members_ / kMembersPerVector, "vectors", tree_.code_bytes));
     RETURN_IF_ERROR(CheckCount(tree_.KeyOf(kPlace), members_, "places"));
-    RETURN_IF_ERROR(CheckCount(tree_.KeyOf(kPage), pages_, "pages"));
+    RETURN_IF_ERROR(CheckCount(tree_.KeyOf(kCell), cell_records_, "pages and removals"));
+    RETURN_IF_ERROR(CheckCount(tree_.KeyOf(kCode), own_codes_, "separate codes"));
+    const bool has_lengths = members_ > 0 && tree_.metric() == Metric::kInnerProduct;
+    RETURN_IF_ERROR(CheckCount(tree_.KeyOf(kLengths), has_lengths ? 1 : 0, "records of lengths"));
+    RETURN_IF_ERROR(tree_.ReadLengths(records_));
     RETURN_IF_ERROR(CheckCount(tree_.KeyOf(kParent), children_, "links to parents"));
     return CheckCount(tree_.KeyOf(kNode), nodes_, "nodes");
   }
@@ -62,35 +66,60 @@ class CellCheck {
   }
 
   Status CheckCell(CellId cell, const Vector& centroid) {
-    std::vector<MemberId> ids;
+    std::vector<MemberId> ids, removed;
     std::string members;
-    for (std::size_t page = 0; page < tree_.pages_max; ++page) {
-      RETURN_IF_ERROR(tree_.ReadPage(records_, cell, page, members));
-      if (!members.empty()) ++pages_;
-      if (members.size() > tree_.members_per_page * tree_.member_bytes)
-        return Wrong("a page has too many members");
-      for (std::size_t at = 0; at < members.size(); at += tree_.member_bytes) {
-        const MemberId member = ids.emplace_back(CellTree::IdOf(&members[at]));
-        RETURN_IF_ERROR(ExpectId(tree_.PlaceKey(member), cell, "a member does not name its cell"));
-        const std::string_view signs = std::string_view(members).substr(at, tree_.member_bytes);
-        RETURN_IF_ERROR(CheckSigns(member, signs.substr(CellTree::kMemberHeaderBytes), centroid));
-      }
+    RETURN_IF_ERROR(tree_.ScanCell(records_, cell, removed, [&](std::string_view page) -> Status {
+      const std::size_t page_bytes = tree_.members_per_page * tree_.member_bytes;
+      if (members.size() % page_bytes != 0 || page.size() > page_bytes ||
+          members.size() + page.size() > tree_.members_max * tree_.member_bytes)
+        return Wrong("a page has a wrong number of members");
+      ++cell_records_;
+      members += page;
+      return OkStatus();
+    }));
+    for (std::string_view rest = members; !rest.empty(); rest.remove_prefix(tree_.member_bytes)) {
+      const MemberId member = CellTree::IdOf(rest.data());
+      if (std::ranges::binary_search(removed, member)) continue;
+      ids.push_back(member);
+      RETURN_IF_ERROR(ExpectId(tree_.PlaceKey(member), cell, "a member does not name its cell"));
+      RETURN_IF_ERROR(CheckSigns(member, rest.substr(0, tree_.member_bytes), centroid));
     }
+    if (removed.size() >= ids.size() ||
+        (removed.size() + ids.size()) * tree_.member_bytes != members.size())
+      return Wrong("a cell is empty, or has too many removals");
+    cell_records_ += removed.size();
     members_ += ids.size();
     std::ranges::sort(ids);
     const auto share_vector = [](MemberId a, MemberId b) {
       return a.document == b.document && a.slot / kMembersPerVector == b.slot / kMembersPerVector;
     };
-    if (ids.empty() || std::ranges::adjacent_find(ids, share_vector) != ids.end())
-      return Wrong("a cell is empty, or has a vector twice");
+    if (std::ranges::adjacent_find(ids, share_vector) != ids.end())
+      return Wrong("a cell has a vector twice");
     return OkStatus();
   }
 
   Status CheckSigns(MemberId member, std::string_view stored, const Vector& centroid) {
-    ASSIGN_OR_RETURN(const Vector point, points_.Read(records_, member));
-    std::string expected;
+    std::string code, expected;
+    ASSIGN_OR_RETURN(const Vector point, tree_.ReadPoint(records_, member, code));
     AppendSignCode(tree_.metric(), Rotated(point), centroid, expected);
-    return stored == expected ? OkStatus() : Wrong("a member describes another vector");
+    if (stored.substr(CellTree::kMemberHeaderBytes) != expected)
+      return Wrong("a member describes another vector");
+    return member.has_own_code() && member.slot % kMembersPerVector == 0
+               ? CheckOwnCode(member, code)
+               : OkStatus();
+  }
+
+  Status CheckOwnCode(MemberId member, std::string_view code) {
+    ++own_codes_;
+    if (std::exchange(posting_of_, member.document) != member.document) {
+      posting_.clear();
+      RETURN_IF_ERROR(records_.Get(
+          keys_.Posting(tree_.field, PlainTerm(TermKind::kVector), member.document), posting_));
+    }
+    const std::size_t begin = (member.slot / kMembersPerVector - 1) * tree_.code_bytes;
+    if (begin < posting_.size() && posting_.compare(begin, code.size(), code) == 0)
+      return OkStatus();
+    return Wrong("a separate code differs from its posting");
   }
 
   // Counts the records with this prefix, or the parts of their values that have `item_bytes`.
@@ -109,9 +138,10 @@ class CellCheck {
   types::Records& records_;
   const IndexKeys& keys_;
   const CellTree& tree_;
-  PointReader points_{keys_, tree_};
+  DocumentId posting_of_ = 0;
+  std::string posting_;
   std::optional<CellId> last_id_;
-  std::uint64_t nodes_ = 0, children_ = 0, pages_ = 0, members_ = 0;
+  std::uint64_t nodes_ = 0, children_ = 0, cell_records_ = 0, members_ = 0, own_codes_ = 0;
 };
 
 }  // namespace

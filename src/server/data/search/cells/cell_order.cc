@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "base/try.h"
 
@@ -35,16 +36,31 @@ Result<std::optional<CellOrder::Entry>> CellOrder::NextOf(types::Records& record
   return std::optional(nearest);
 }
 
+Result<const CellNode*> CellOrder::Read(types::Records& records, CellId id) {
+  if (cache_ != nullptr) {
+    if (const auto known = cache_->nodes.find(id); known != cache_->nodes.end())
+      return &std::as_const(known->second);
+    if (!cache_->spare.empty()) {
+      node_ = std::move(cache_->spare.back());
+      cache_->spare.pop_back();
+    }
+  }
+  ASSIGN_OR_RETURN(const bool exists, tree_.ReadNode(records, id, node_));
+  if (!exists) return static_cast<const CellNode*>(nullptr);
+  return &std::as_const(cache_ != nullptr ? cache_->nodes[id] = std::exchange(node_, {}) : node_);
+}
+
 Result<bool> CellOrder::Expand(types::Records& records, CellId id,
                                std::optional<std::size_t> level) {
-  constexpr std::uint64_t kChildWork = 32;
-  if (kept_ != nullptr && kept_->size() == nodes_) kept_->emplace_back();
-  CellNode& node = kept_ != nullptr ? (*kept_)[nodes_++] : node_;
-  ASSIGN_OR_RETURN(const bool exists, tree_.ReadNode(records, id, node));
-  if (!level && !exists) return false;
+  ASSIGN_OR_RETURN(const CellNode* const found, Read(records, id));
+  if (!level && found == nullptr) return false;
+  if (level && (found == nullptr || found->level() != *level))
+    return DamagedIndex("a node of the cells");
+  const CellNode& node = *found;
   if (!level) levels_.resize(node.level() + 1);
-  if (level && (!exists || node.level() != *level)) return DamagedIndex("a node of the cells");
-  RETURN_IF_ERROR(records.Spend(kChildWork * node.size()));
+  // Comparing a centroid costs far less than copying it.
+  constexpr std::uint64_t kChildWork = 32, kBytesPerWork = 16;
+  RETURN_IF_ERROR(records.Spend(kChildWork * node.size() + node.bytes.size() / kBytesPerWork));
   std::vector<Entry>& candidates = levels_[node.level()].candidates;
   for (std::size_t i = 0; i < node.size(); ++i) {
     const std::optional<DistanceBounds> bounds = probe_.BoundsOf(node.centroid(i));

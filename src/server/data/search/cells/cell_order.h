@@ -4,7 +4,7 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -12,6 +12,12 @@
 #include "search/vector/codes.h"
 
 namespace beachdb::search {
+
+// Holds the nodes that the insertions of one command have read.
+struct NodeCache {
+  std::map<CellId, CellNode> nodes;
+  std::vector<CellNode> spare;  // Their buffers can be used again.
+};
 
 // Lifetime: the tree must outlive it. All calls must read the same state.
 class CellOrder {
@@ -23,13 +29,11 @@ class CellOrder {
 
     double distance = 0;  // to the centroid
     CellId id = 0;
-    const char* centroid = nullptr;  // Its code is valid only if the nodes are kept.
+    const char* centroid = nullptr;  // Its code is valid only with a cache.
   };
 
-  // If `kept` is not null, each node that is read stays in one of its elements, which are reused.
-  CellOrder(const CellTree& tree, Metric metric, const Vector& point,
-            std::deque<CellNode>* kept = nullptr)
-      : tree_(tree), probe_(metric, point), kept_(kept) {}
+  CellOrder(const CellTree& tree, Metric metric, const Vector& point, NodeCache* cache = nullptr)
+      : tree_(tree), probe_(metric, point), cache_(cache) {}
 
   // Returns the next cell, or nullopt after the last one. It reads a few nodes for each level.
   Result<std::optional<Entry>> Next(types::Records& records);
@@ -43,13 +47,14 @@ class CellOrder {
   };
 
   Result<std::optional<Entry>> NextOf(types::Records& records, std::size_t level);
+  // Returns null if the node is the root of an empty tree.
+  Result<const CellNode*> Read(types::Records& records, CellId id);
   // Reads a node, and makes its children candidates. Returns false if the tree is empty.
   Result<bool> Expand(types::Records& records, CellId id, std::optional<std::size_t> level);
 
   const CellTree& tree_;
   const Probe probe_;
-  std::deque<CellNode>* const kept_;
-  std::size_t nodes_ = 0;
+  NodeCache* const cache_;
   CellNode node_;
   std::vector<Level> levels_;
   std::size_t entries_ = 0;

@@ -15,11 +15,14 @@ namespace {
 // A smaller record stays out of the value tables, and is cheap to write again.
 constexpr std::size_t kPageBytesMax = 2000;
 
-std::size_t DivideRoundingUp(std::size_t a, std::size_t b) { return (a + b - 1) / b; }
-
-// Larger cells are slower at every size that was measured, so M can only shrink them.
+// M can only shrink the cells, because the thresholds of a query were chosen for this size.
 std::size_t CellMembersOf(const Field& field) {
   return 8 * static_cast<std::size_t>(std::clamp(GraphParameter(field, "M", 16), 1.0, 16.0));
+}
+
+void AppendMemberId(std::string& key, MemberId member) {
+  types::AppendBigEndian(key, member.document);
+  key += types::BigEndian(member.slot).substr(sizeof(std::uint64_t) - sizeof member.slot);
 }
 
 }  // namespace
@@ -42,11 +45,11 @@ CellTree::CellTree(const IndexKeys& index_keys, FieldNumber number, const Field&
       code_bytes(CodeBytes(format.dimensions)),
       member_bytes(kMemberHeaderBytes + SignCodeBytes(format.dimensions)),
       children_max(CellMembersOf(definition) / 2),
-      pages_max(DivideRoundingUp(CellMembersOf(definition),
-                                 std::max<std::size_t>(kPageBytesMax / member_bytes, 1))),
-      members_per_page(DivideRoundingUp(CellMembersOf(definition), pages_max)),
+      members_max(CellMembersOf(definition)),
+      members_per_page(std::max<std::size_t>(kPageBytesMax / member_bytes, 1)),
       prefix_(index_keys.Of(IndexKeys::Kind::kCells) +
-              types::BigEndian(number).substr(sizeof(std::uint64_t) - sizeof number)) {}
+              types::BigEndian(number).substr(sizeof(std::uint64_t) - sizeof number)),
+      postings_(index_keys.Postings(number, PlainTerm(TermKind::kVector))) {}
 
 Result<Vector> CellTree::PointOf(std::string_view code) const {
   // Below this length, no sum of squares overflows.
@@ -67,11 +70,25 @@ std::string CellTree::KeyOf(Kind kind, std::uint64_t id) const {
 }
 
 std::string CellTree::PageKey(CellId cell, std::size_t page) const {
-  return KeyOf(Kind::kPage, cell) + static_cast<char>(page);
+  return KeyOf(Kind::kCell, cell) + '\1' + static_cast<char>(page);
+}
+
+std::string CellTree::RemovalKey(CellId cell, MemberId member) const {
+  std::string key = KeyOf(Kind::kCell, cell) + '\0';
+  AppendMemberId(key, member);
+  return key;
 }
 
 std::string CellTree::PlaceKey(MemberId member) const {
-  return KeyOf(Kind::kPlace, member.document) + types::BigEndian(member.slot).substr(4);
+  std::string key = KeyOf(Kind::kPlace);
+  AppendMemberId(key, member);
+  return key;
+}
+
+std::string CellTree::CodeKey(MemberId member) const {
+  std::string key = KeyOf(Kind::kCode);
+  AppendMemberId(key, {member.document, member.slot - member.slot % kMembersPerVector});
+  return key;
 }
 
 Result<bool> CellTree::ReadNode(types::Records& records, CellId id, CellNode& node) const {
@@ -83,11 +100,43 @@ Result<bool> CellTree::ReadNode(types::Records& records, CellId id, CellNode& no
   return true;
 }
 
-Status CellTree::ReadPage(types::Records& records, CellId cell, std::size_t page,
-                          std::string& members) const {
-  ASSIGN_OR_RETURN(const bool exists, records.Get(PageKey(cell, page), members));
-  if (!exists) members.clear();
-  return members.size() % member_bytes == 0 ? OkStatus() : DamagedIndex("a page of a cell");
+Status CellTree::ScanCell(types::Records& records, CellId cell, std::vector<MemberId>& removed,
+                          const std::function<Status(std::string_view)>& visit) const {
+  removed.clear();
+  const std::string prefix = KeyOf(Kind::kCell, cell);
+  std::size_t page = 0;
+  const auto read = [&](const types::Record& record) -> Result<bool> {
+    const std::string_view rest = record.key.substr(prefix.size());
+    if (rest.size() == 1 + kMemberHeaderBytes && rest.front() == '\0' && record.value.empty()) {
+      // The last eight bytes end with the slot.
+      removed.push_back({types::ReadBigEndian(rest.substr(1)),
+                         static_cast<std::uint32_t>(types::ReadBigEndian(rest.substr(5)))});
+      return true;
+    }
+    if (rest.size() != 2 || rest.front() != '\1' || rest.back() != static_cast<char>(page++) ||
+        record.value.empty() || record.value.size() % member_bytes != 0)
+      return DamagedIndex("a page of a cell");
+    RETURN_IF_ERROR(visit(record.value));
+    return true;
+  };
+  return records.Scan(prefix, prefix + '\2', ScanOrder::kForward, read);
+}
+
+Result<Vector> CellTree::ReadPoint(types::Records& records, MemberId member,
+                                   std::string& code) const {
+  code.clear();
+  RETURN_IF_ERROR(records.Get(
+      member.has_own_code() ? CodeKey(member) : types::KeyWithId(postings_, member.document),
+      code));
+  return PointOf(code);
+}
+
+Result<Lengths> CellTree::ReadLengths(types::Records& records) const {
+  std::string value;
+  ASSIGN_OR_RETURN(const bool exists, records.Get(KeyOf(Kind::kLengths), value));
+  if (!exists) return Lengths();
+  if (value.size() != sizeof(Lengths)) return DamagedIndex("the lengths of the vectors");
+  return LoadFixed<Lengths>(value.data());
 }
 
 Result<std::optional<CellId>> CellTree::FindId(types::Records& records, std::string_view key) {
@@ -98,19 +147,6 @@ Result<std::optional<CellId>> CellTree::FindId(types::Records& records, std::str
   CellId id = 0;
   if (!GetVarint64(rest, id) || !rest.empty()) return DamagedIndex("the ID of a cell");
   return std::optional(id);
-}
-
-Result<Vector> PointReader::Read(types::Records& records, MemberId member) {
-  if (document_ != member.document) {
-    const std::string key =
-        keys_.Posting(tree_.field, PlainTerm(TermKind::kVector), member.document);
-    ASSIGN_OR_RETURN(const bool exists, records.Get(key, codes_));
-    if (!exists) codes_.clear();
-    document_ = member.document;
-  }
-  const std::size_t begin =
-      std::min(member.slot / kMembersPerVector * tree_.code_bytes, codes_.size());
-  return tree_.PointOf(std::string_view(codes_).substr(begin, tree_.code_bytes));
 }
 
 }  // namespace beachdb::search

@@ -3,24 +3,30 @@
 //
 //   Key, after v field(2)       Value
 //   c                           the latest ID of a cell or node
-//   m cell(8) page(1)           members: each is document(8) slot(4) and a sign code
+//   l                           the lengths of the vectors, for the inner product (see Lengths)
+//   m cell(8) 0 member(12)      nothing: this member of the cell is removed
+//   m cell(8) 1 page(1)         members: each is document(8) slot(4) and a sign code
 //   n node(8)                   level(1), and children: each is id(8) and the code of its centroid
-//   p document(8) slot(4)       the cell of this member
-//   u id(8)                     the node whose child this cell or node is
+//   o member(12)                the code of a vector whose document has several, by its first
+//   member p member(12)                the cell of this member u id(8)                     the node
+//   whose child this cell or node is
 //
 // Invariants:
 //   1. Each vector of the field has two members, in two different cells, which their place records
 //      name.
 //   2. The root has the ID 0, and exists unless there is no vector. The children of a node of level
 //      0 are cells, and those of any other node are nodes of the level below.
-//   3. No page, cell or node is empty, or larger than its limit.
+//   3. No cell or node is empty, or larger than its limit. Only the last page of a cell has space.
+//   4. Fewer than half of the members in the pages of a cell are removed.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/coding.h"
 #include "beachdb/result.h"
@@ -40,12 +46,22 @@ double GraphParameter(const Field& field, std::string_view name, double otherwis
 
 inline constexpr std::uint32_t kMembersPerVector = 2;
 
-// A JSON path can give a document several vectors.
+// The only vector of a document has the slots 0 and 1. If a JSON path selects several, their slots
+// begin at 2, and each has its own record with its code. A split then need not read their posting.
 struct MemberId {
   friend auto operator<=>(const MemberId&, const MemberId&) = default;
 
+  bool has_own_code() const { return slot >= kMembersPerVector; }
+
   DocumentId document = 0;
-  std::uint32_t slot = 0;  // twice the position of the vector, plus 0 or 1
+  std::uint32_t slot = 0;
+};
+
+// Describes the lengths of all vectors that were added since the field was last empty.
+struct Lengths {
+  double count = 0;
+  double sum = 0;
+  double longest = 0;
 };
 
 struct CellNode {
@@ -65,7 +81,15 @@ struct CellNode {
 // so it may outlive a time slice.
 class CellTree {
  public:
-  enum class Kind : char { kLastId = 'c', kPage = 'm', kNode = 'n', kPlace = 'p', kParent = 'u' };
+  enum class Kind : char {
+    kLastId = 'c',
+    kLengths = 'l',
+    kCell = 'm',
+    kNode = 'n',
+    kCode = 'o',
+    kPlace = 'p',
+    kParent = 'u'
+  };
   static constexpr std::size_t kMemberHeaderBytes = 12;
 
   CellTree(const IndexKeys& index_keys, FieldNumber number, const Field& definition);
@@ -82,13 +106,18 @@ class CellTree {
   std::string KeyOf(Kind kind) const { return prefix_ + static_cast<char>(kind); }
   std::string KeyOf(Kind kind, std::uint64_t id) const;
   std::string PageKey(CellId cell, std::size_t page) const;
+  std::string RemovalKey(CellId cell, MemberId member) const;
   std::string PlaceKey(MemberId member) const;
+  std::string CodeKey(MemberId member) const;
 
   // Returns false if the node is the root of an empty tree.
   Result<bool> ReadNode(types::Records& records, CellId id, CellNode& node) const;
-  // Leaves `members` empty if the page does not exist.
-  Status ReadPage(types::Records& records, CellId cell, std::size_t page,
-                  std::string& members) const;
+  // Fills `removed` in ascending order, and then visits the pages of the cell.
+  Status ScanCell(types::Records& records, CellId cell, std::vector<MemberId>& removed,
+                  const std::function<Status(std::string_view members)>& visit) const;
+  // Reads the eight-bit code of a member's vector into `code`, and returns its point.
+  Result<Vector> ReadPoint(types::Records& records, MemberId member, std::string& code) const;
+  Result<Lengths> ReadLengths(types::Records& records) const;
   // Returns the ID in a record of the kind kPlace, kParent or kLastId, or nullopt if it is absent.
   static Result<std::optional<CellId>> FindId(types::Records& records, std::string_view key);
 
@@ -97,26 +126,12 @@ class CellTree {
   const std::size_t code_bytes;
   const std::size_t member_bytes;
   const std::size_t children_max;
-  const std::size_t pages_max;
+  const std::size_t members_max;  // of a cell, including the removed ones
   const std::size_t members_per_page;
 
  private:
   const std::string prefix_;
-};
-
-// Reads the points of stored vectors from their postings. It keeps the latest posting, so the
-// postings must not change while it lives. The arguments of the constructor must outlive it.
-class PointReader {
- public:
-  PointReader(const IndexKeys& keys, const CellTree& tree) : keys_(keys), tree_(tree) {}
-
-  Result<Vector> Read(types::Records& records, MemberId member);
-
- private:
-  const IndexKeys& keys_;
-  const CellTree& tree_;
-  DocumentId document_ = 0;
-  std::string codes_;
+  const std::string postings_;  // the prefix of the postings that hold the codes
 };
 
 }  // namespace beachdb::search

@@ -1,13 +1,15 @@
 #include "search/cells/cell_writer.h"
 
 #include <algorithm>
+#include <bit>
+#include <cmath>
+#include <numeric>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/try.h"
 #include "search/cells/bisection.h"
-#include "search/cells/cell_order.h"
 #include "search/vector/codes.h"
 #include "search/vector/sign_codes.h"
 
@@ -23,8 +25,11 @@ constexpr std::uint64_t kSignWorkPerDimension = 8;
 // ---- adding -------------------------------------------------------------------------------------
 
 Status CellWriter::Add(DocumentId document, std::string_view codes) {
-  for (MemberId first{document}; !codes.empty(); first.slot += kMembersPerVector) {
-    RETURN_IF_ERROR(AddVector(first, codes.substr(0, tree_.code_bytes)));
+  MemberId first{document, codes.size() > tree_.code_bytes ? kMembersPerVector : 0};
+  for (; !codes.empty(); first.slot += kMembersPerVector) {
+    const std::string_view code = codes.substr(0, tree_.code_bytes);
+    if (first.has_own_code()) RETURN_IF_ERROR(records_.Put({tree_.CodeKey(first), code}));
+    RETURN_IF_ERROR(AddVector(first, code));
     codes.remove_prefix(tree_.code_bytes);
   }
   return OkStatus();
@@ -34,9 +39,15 @@ Status CellWriter::Add(DocumentId document, std::string_view codes) {
 // cell is therefore the nearest one to a point on that side (SOAR, Sun et al., 2023).
 Status CellWriter::AddVector(MemberId first, std::string_view code) {
   constexpr int kSecondCandidates = 16;
+  constexpr std::size_t kCachedNodesMax = 128;
   RETURN_IF_ERROR(records_.Spend(4 * kSignWorkPerDimension * tree_.format.dimensions));
   ASSIGN_OR_RETURN(const Vector point, tree_.PointOf(code));
-  CellOrder cells(tree_, Metric::kL2, point, &path_);
+  if (tree_.metric() == Metric::kInnerProduct) RETURN_IF_ERROR(NoteLength(point));
+  if (cache_.nodes.size() > kCachedNodesMax) {
+    for (auto& [id, node] : std::exchange(cache_.nodes, {}))
+      cache_.spare.push_back(std::move(node));
+  }
+  CellOrder cells(tree_, Metric::kL2, point, &cache_);
   ASSIGN_OR_RETURN(const std::optional<CellOrder::Entry> nearest, cells.Next(records_));
   if (!nearest) return Plant(first, point);
   ASSIGN_OR_RETURN(const Vector centroid, tree_.PointOf({nearest->centroid, tree_.code_bytes}));
@@ -59,14 +70,31 @@ Status CellWriter::AddVector(MemberId first, std::string_view code) {
 
 Status CellWriter::AddMember(CellId cell, const Vector& centroid, MemberId member,
                              const Vector& rotated) {
-  for (std::size_t page = 0; page < tree_.pages_max; ++page) {
-    RETURN_IF_ERROR(tree_.ReadPage(records_, cell, page, page_));
-    if (page_.size() >= tree_.members_per_page * tree_.member_bytes) continue;
-    AppendMember(member, rotated, Rotated(centroid), page_);
-    RETURN_IF_ERROR(records_.Put({tree_.PageKey(cell, page), page_}));
-    return PutId(tree_.PlaceKey(member), cell);
+  RETURN_IF_ERROR(ReadCell(cell));
+  const std::size_t live = members_.size() / tree_.member_bytes;
+  const bool is_full = live + removed_.size() >= tree_.members_max;
+  // A rewrite that freed little space would soon be needed again.
+  if (is_full && live > tree_.members_max / 4 * 3) return SplitCell(cell, member);
+  RETURN_IF_ERROR(PutId(tree_.PlaceKey(member), cell));
+  if (is_full || std::ranges::binary_search(removed_, member)) {
+    AppendMember(member, rotated, Rotated(centroid), members_);
+    return RewriteCell(cell, members_);
   }
-  return SplitCell(cell, member);
+  const bool has_space = (live + removed_.size()) % tree_.members_per_page != 0;
+  if (!has_space) last_page_.clear();
+  AppendMember(member, rotated, Rotated(centroid), last_page_);
+  return records_.Put({tree_.PageKey(cell, has_space ? pages_ - 1 : pages_), last_page_});
+}
+
+Status CellWriter::NoteLength(const Vector& point) {
+  ASSIGN_OR_RETURN(const Lengths before, tree_.ReadLengths(records_));
+  const double length =
+      std::sqrt(std::inner_product(point.begin(), point.end(), point.begin(), 0.0));
+  std::string value;
+  for (const double number :
+       {before.count + 1, before.sum + length, std::max(before.longest, length)})
+    PutFixed64(value, std::bit_cast<std::uint64_t>(number));
+  return records_.Put({tree_.KeyOf(CellKey::kLengths), value});
 }
 
 // Creates the root, with a cell for each member of the first vector.
@@ -81,25 +109,19 @@ Status CellWriter::Plant(MemberId first, const Vector& point) {
     RETURN_IF_ERROR(PutId(tree_.KeyOf(CellKey::kParent, cell), kRootNode));
   }
   RETURN_IF_ERROR(PutId(tree_.KeyOf(CellKey::kLastId), kRootNode + kMembersPerVector));
-  return records_.Put({tree_.KeyOf(CellKey::kNode, kRootNode), root});
+  return PutNode(kRootNode, root);
 }
 
 Status CellWriter::SplitCell(CellId cell, MemberId added) {
   std::vector<MemberId> ids = {added};
-  for (std::size_t page = 0; page < tree_.pages_max; ++page) {
-    RETURN_IF_ERROR(tree_.ReadPage(records_, cell, page, page_));
-    for (std::size_t at = 0; at < page_.size(); at += tree_.member_bytes)
-      ids.push_back(CellTree::IdOf(&page_[at]));
-  }
-  // The posting of a document with several vectors is then read only once.
-  std::ranges::sort(ids);
+  for (std::size_t at = 0; at < members_.size(); at += tree_.member_bytes)
+    ids.push_back(CellTree::IdOf(&members_[at]));
   const std::size_t elements = ids.size() * tree_.format.dimensions;
   RETURN_IF_ERROR(HoldPoints(elements));
   RETURN_IF_ERROR(records_.Spend((kBisectionWork + kSignWorkPerDimension) * elements));
-  PointReader reader(keys_, tree_);
   std::vector<Vector> points;
   for (const MemberId member : ids) {
-    ASSIGN_OR_RETURN(points.emplace_back(), reader.Read(records_, member));
+    ASSIGN_OR_RETURN(points.emplace_back(), tree_.ReadPoint(records_, member, code_));
   }
   const std::array<Half, 2> halves = Bisect(points);
   ASSIGN_OR_RETURN(const CellId sibling, NewId());
@@ -114,19 +136,9 @@ Status CellWriter::SplitCell(CellId cell, MemberId added) {
       AppendMember(ids[i], Rotated(points[i]), centroid, members);
       if (id != cell || ids[i] == added) RETURN_IF_ERROR(PutId(tree_.PlaceKey(ids[i]), id));
     }
-    RETURN_IF_ERROR(WritePages(id, members, id == cell ? tree_.pages_max : 0));
+    RETURN_IF_ERROR(id == cell ? RewriteCell(id, members) : WritePages(id, members));
   }
   return ReplaceChild(cell, children);
-}
-
-Status CellWriter::WritePages(CellId cell, std::string_view members, std::size_t old_pages) {
-  for (std::size_t page = 0; !members.empty() || page < old_pages; ++page) {
-    const std::string_view part = members.substr(0, tree_.members_per_page * tree_.member_bytes);
-    const std::string key = tree_.PageKey(cell, page);
-    RETURN_IF_ERROR(part.empty() ? records_.Delete(key) : records_.Put({key, part}));
-    members.remove_prefix(part.size());
-  }
-  return OkStatus();
 }
 
 Status CellWriter::ReplaceChild(CellId id, const std::array<std::string, 2>& children) {
@@ -135,7 +147,7 @@ Status CellWriter::ReplaceChild(CellId id, const std::array<std::string, 2>& chi
   node_.bytes += children[1];
   RETURN_IF_ERROR(PutId(tree_.KeyOf(CellKey::kParent, node_.id(node_.size() - 1)), link.parent));
   if (node_.size() > tree_.children_max) return SplitNode(link.parent);
-  return records_.Put({tree_.KeyOf(CellKey::kNode, link.parent), node_.bytes});
+  return PutNode(link.parent, node_.bytes);
 }
 
 // The root keeps its ID, so both of its halves are new nodes.
@@ -155,13 +167,12 @@ Status CellWriter::SplitNode(CellId id) {
       if (half_id != id)
         RETURN_IF_ERROR(PutId(tree_.KeyOf(CellKey::kParent, node_.id(i)), half_id));
     }
-    RETURN_IF_ERROR(records_.Put({tree_.KeyOf(CellKey::kNode, half_id), bytes}));
+    RETURN_IF_ERROR(PutNode(half_id, bytes));
     if (id == kRootNode) RETURN_IF_ERROR(PutId(tree_.KeyOf(CellKey::kParent, half_id), kRootNode));
     children[side] = ChildAt(half_id, halves[side].mean);
   }
   if (id != kRootNode) return ReplaceChild(id, children);
-  return records_.Put({tree_.KeyOf(CellKey::kNode, kRootNode),
-                       static_cast<char>(node_.level() + 1) + children[0] + children[1]});
+  return PutNode(kRootNode, static_cast<char>(node_.level() + 1) + children[0] + children[1]);
 }
 
 // ---- removing -----------------------------------------------------------------------------------
@@ -170,41 +181,87 @@ Status CellWriter::Remove(DocumentId document) {
   for (MemberId member{document};; ++member.slot) {
     const std::string key = tree_.PlaceKey(member);
     ASSIGN_OR_RETURN(const std::optional<CellId> cell, CellTree::FindId(records_, key));
-    if (!cell) return OkStatus();
+    if (!cell && member.slot > 0) return OkStatus();
+    if (!cell) {
+      member.slot = kMembersPerVector - 1;  // The document may have several vectors.
+      continue;
+    }
     RETURN_IF_ERROR(records_.Delete(key));
+    if (member.has_own_code() && member.slot % kMembersPerVector == 0)
+      RETURN_IF_ERROR(records_.Delete(tree_.CodeKey(member)));
     RETURN_IF_ERROR(RemoveMember(*cell, member));
   }
 }
 
 Status CellWriter::RemoveMember(CellId cell, MemberId member) {
-  bool is_removed = false, has_others = false;
-  for (std::size_t page = 0; page < tree_.pages_max && !(is_removed && has_others); ++page) {
-    RETURN_IF_ERROR(tree_.ReadPage(records_, cell, page, page_));
-    for (std::size_t at = 0; at < page_.size() && !is_removed; at += tree_.member_bytes) {
-      if (CellTree::IdOf(&page_[at]) != member) continue;
-      is_removed = true;
-      const std::string key = tree_.PageKey(cell, page);
-      page_.erase(at, tree_.member_bytes);
-      RETURN_IF_ERROR(page_.empty() ? records_.Delete(key) : records_.Put({key, page_}));
-    }
-    has_others = has_others || !page_.empty();
-  }
-  if (!is_removed) return DamagedIndex("the place of a member");
-  return has_others ? OkStatus() : RemoveChild(cell);
+  RETURN_IF_ERROR(ReadCell(cell));
+  std::size_t at = 0;
+  while (at < members_.size() && CellTree::IdOf(&members_[at]) != member) at += tree_.member_bytes;
+  if (at == members_.size()) return DamagedIndex("the place of a member");
+  members_.erase(at, tree_.member_bytes);
+  if (removed_.size() + 1 < members_.size() / tree_.member_bytes)
+    return records_.Put({tree_.RemovalKey(cell, member), {}});
+  RETURN_IF_ERROR(RewriteCell(cell, members_));
+  return members_.empty() ? RemoveChild(cell) : OkStatus();
 }
 
 Status CellWriter::RemoveChild(CellId id) {
   ASSIGN_OR_RETURN(const Link link, ReadParent(id));
   RETURN_IF_ERROR(records_.Delete(tree_.KeyOf(CellKey::kParent, id)));
-  const std::string key = tree_.KeyOf(CellKey::kNode, link.parent);
   node_.bytes.erase(1 + link.position * node_.child_bytes, node_.child_bytes);
-  if (node_.size() > 0) return records_.Put({key, node_.bytes});
-  RETURN_IF_ERROR(records_.Delete(key));
-  return link.parent == kRootNode ? records_.Delete(tree_.KeyOf(CellKey::kLastId))
-                                  : RemoveChild(link.parent);
+  if (node_.size() > 0) return PutNode(link.parent, node_.bytes);
+  RETURN_IF_ERROR(PutNode(link.parent, {}));
+  if (link.parent != kRootNode) return RemoveChild(link.parent);
+  RETURN_IF_ERROR(records_.Delete(tree_.KeyOf(CellKey::kLengths)));
+  return records_.Delete(tree_.KeyOf(CellKey::kLastId));
 }
 
 // ---- shared steps -------------------------------------------------------------------------------
+
+Status CellWriter::ReadCell(CellId cell) {
+  members_.clear();
+  pages_ = 0;
+  return tree_.ScanCell(records_, cell, removed_, [this](std::string_view page) {
+    ++pages_;
+    last_page_ = page;
+    for (; !page.empty(); page.remove_prefix(tree_.member_bytes)) {
+      if (!std::ranges::binary_search(removed_, CellTree::IdOf(page.data())))
+        members_ += page.substr(0, tree_.member_bytes);
+    }
+    return OkStatus();
+  });
+}
+
+Status CellWriter::RewriteCell(CellId cell, std::string_view members) {
+  for (const MemberId member : removed_)
+    RETURN_IF_ERROR(records_.Delete(tree_.RemovalKey(cell, member)));
+  const std::size_t page_bytes = tree_.members_per_page * tree_.member_bytes;
+  for (std::size_t page = 0; page < pages_; ++page) {
+    if (page * page_bytes >= members.size())
+      RETURN_IF_ERROR(records_.Delete(tree_.PageKey(cell, page)));
+  }
+  return WritePages(cell, members);
+}
+
+Status CellWriter::WritePages(CellId cell, std::string_view members) {
+  for (std::size_t page = 0; !members.empty(); ++page) {
+    const std::string_view part = members.substr(0, tree_.members_per_page * tree_.member_bytes);
+    RETURN_IF_ERROR(records_.Put({tree_.PageKey(cell, page), part}));
+    members.remove_prefix(part.size());
+  }
+  return OkStatus();
+}
+
+Status CellWriter::PutNode(CellId id, std::string_view bytes) {
+  const std::string key = tree_.KeyOf(CellKey::kNode, id);
+  if (bytes.empty()) {
+    cache_.nodes.erase(id);
+    return records_.Delete(key);
+  }
+  if (const auto cached = cache_.nodes.find(id); cached != cache_.nodes.end())
+    cached->second.bytes = bytes;
+  return records_.Put({key, bytes});
+}
 
 Result<CellWriter::Link> CellWriter::ReadParent(CellId id) {
   ASSIGN_OR_RETURN(const std::optional<CellId> parent,

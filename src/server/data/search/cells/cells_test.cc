@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,6 +26,13 @@ constexpr int kLarge = 5000;
 
 std::string BlobOf(const Vector& vector) {
   return {reinterpret_cast<const char*>(vector.data()), vector.size() * sizeof(double)};
+}
+
+Vector WithUnitLength(Vector vector) {
+  const double length =
+      std::sqrt(std::inner_product(vector.begin(), vector.end(), vector.begin(), 0.0));
+  for (double& element : vector) element /= length;
+  return vector;
 }
 
 // An index whose keys are numbers, and a copy of its vectors. They cluster around topics.
@@ -152,6 +160,7 @@ TEST_F(CellsTest, TheInvariantsHoldForVectorsOfAnyMagnitudeAndNothingOutlivesThe
 TEST_F(CellsTest, TheCheckNoticesEachMissingChangedOrSurplusRecord) {
   World world(seed_, Metric::kL2, /*m=*/1);
   for (int key = 0; key < 60; ++key) world.Put(key, world.Draw(key));
+  for (int key = 0; key < 60; key += 7) world.Remove(key);
   auto& all = world.index.memory.all;
   for (const std::string& key : world.KeysOfCells()) {
     const auto stored = all.at(key);
@@ -161,7 +170,9 @@ TEST_F(CellsTest, TheCheckNoticesEachMissingChangedOrSurplusRecord) {
     all[key] = stored;
     // Only the counter may be higher than necessary.
     if (kind == 'c') continue;
-    all[key].value[kind == 'm' ? stored.value.size() - 1 : 0] ^= 1;
+    // The end of a page may belong to a removed member, which nothing reads.
+    kind == 'm' ? all[key].value += 'x'
+                : all[key].value.replace(0, 1, 1, static_cast<char>(stored.value[0] ^ 1));
     EXPECT_NE(world.Check(), "") << "with a changed record of the kind " << kind;
     all[key] = all[key + 'x'] = stored;
     EXPECT_NE(world.Check(), "") << "with a further record of the kind " << kind;
@@ -170,11 +181,49 @@ TEST_F(CellsTest, TheCheckNoticesEachMissingChangedOrSurplusRecord) {
   EXPECT_EQ(world.Check(), "");
 }
 
+TEST_F(CellsTest, TheCheckNoticesAWrongSign) {
+  World world(seed_, Metric::kL2);
+  world.Put(0, world.Draw(0));
+  const Index& index = world.index.index();
+  world.index.memory.all.at(CellTree(index.keys, 1, index.schema.fields[1]).PageKey(1, 0))
+      .value.back() ^= 1;
+  EXPECT_NE(world.Check(), "");
+}
+
+TEST_F(CellsTest, MostRemovalsWriteNoPage) {
+  World world(seed_, Metric::kL2, /*m=*/16);
+  for (int key = 0; key < 1000; ++key) world.Put(key, world.Draw(key));
+  const auto before = world.index.memory.all;
+  for (int key = 0; key < 1000; key += 9) world.Remove(key);
+  std::size_t bytes = 0;
+  for (const std::string& key : world.KeysOfCells()) {
+    const std::string& value = world.index.memory.all.at(key).value;
+    if (!before.contains(key) || before.at(key).value != value) bytes += key.size() + value.size();
+  }
+  EXPECT_LT(bytes, 112u * 200);
+}
+
+TEST_F(CellsTest, DataThatDoesNotSuitTheCellsIsSearchedExactly) {
+  World scattered(seed_, Metric::kCosine, /*m=*/16, /*dimensions=*/64);
+  scattered.transform = [&](const Vector& at) { return scattered.Around(Vector(at.size()), 1); };
+  World with_long_vectors(seed_, Metric::kInnerProduct);
+  with_long_vectors.transform = [&](Vector at) {
+    const double factor = with_long_vectors.random.OneIn(300) ? 5 : 1;
+    for (double& element : at) element *= factor;
+    return at;
+  };
+  for (World* world : {&scattered, &with_long_vectors}) {
+    for (int key = 0; key < 2 * kLarge; ++key) world->Put(key, world->Draw(key));
+    EXPECT_EQ(world->Recall(), 1);
+  }
+}
+
 TEST_F(CellsTest, TheDefaultRecallHoldsAfterSkewedWritesAndWithFilters) {
   constexpr int kCount = 2 * kLarge;
   for (const Metric metric : {Metric::kL2, Metric::kInnerProduct, Metric::kCosine}) {
     SCOPED_TRACE(NameOf(metric));
     World world(seed_, metric);
+    if (metric == Metric::kInnerProduct) world.transform = WithUnitLength;
     const auto put = [&world](int key, std::size_t topic) {
       world.Put(key, world.Draw(topic),
                 fmt::format("{},{},{}", key % 2 == 0 ? "half" : "", key % 100 == 0 ? "rare" : "",

@@ -28,7 +28,8 @@ CellSearch::CellSearch(QueryContext& context, Account& account, const CellTree& 
       cells_(tree, tree.metric(), point),
       probe_(point),
       cutoff_(std::numeric_limits<double>::infinity()),
-      next_check_(kFirstCheckFactor * wanted) {}
+      next_check_(kFirstCheckFactor * wanted),
+      members_max_((among != nullptr ? among->size() : context.counters().documents) / 2) {}
 
 Result<bool> CellSearch::Run() {
   for (bool is_stable = false; !is_stable;) {
@@ -40,6 +41,10 @@ Result<bool> CellSearch::Run() {
     RETURN_IF_ERROR(context_.Hold(bytes - std::min(bytes, held_bytes_)));
     held_bytes_ = std::max(held_bytes_, bytes);
     if (best_.size() >= 2 * kShortlistFactor * wanted_) RETURN_IF_ERROR(Prune());
+    if (seen_ > members_max_) {
+      best_.clear();
+      return true;
+    }
     if (seen_ < next_check_) continue;
     next_check_ = seen_ + seen_ / 4;
     ASSIGN_OR_RETURN(is_stable, IsStable());
@@ -52,20 +57,18 @@ Result<bool> CellSearch::Run() {
 
 Status CellSearch::ScanCell(const CellOrder::Entry& cell) {
   ++account_.seeks;
-  return context_.records().Scan(tree_.PageKey(cell.id, 0), tree_.PageKey(cell.id, tree_.pages_max),
-                                 ScanOrder::kForward,
-                                 [&](const types::Record& page) -> Result<bool> {
-                                   RETURN_IF_ERROR(ScanPage(page.value, cell.distance));
-                                   return true;
-                                 });
+  return tree_.ScanCell(
+      context_.records(), cell.id, removed_,
+      [this, &cell](std::string_view page) { return ScanPage(page, cell.distance); });
 }
 
 Status CellSearch::ScanPage(std::string_view members, double to_centroid) {
-  if (members.size() % tree_.member_bytes != 0) return DamagedIndex("a page of a cell");
   account_.records += members.size() / tree_.member_bytes;
   for (; !members.empty(); members.remove_prefix(tree_.member_bytes)) {
-    const DocumentId id = CellTree::IdOf(members.data()).document;
-    if ((among_ != nullptr && !among_->Contains(id)) || context_.HasExpired(id, tree_.field) ||
+    const MemberId member = CellTree::IdOf(members.data());
+    const DocumentId id = member.document;
+    if (std::ranges::binary_search(removed_, member) ||
+        (among_ != nullptr && !among_->Contains(id)) || context_.HasExpired(id, tree_.field) ||
         context_.HasExpired(id, Due::kWholeDocument))
       continue;
     const double distance = to_centroid + probe_.ExcessOf(&members[CellTree::kMemberHeaderBytes]);

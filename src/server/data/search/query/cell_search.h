@@ -36,7 +36,8 @@ class CellSearch {
 
   // Fills the shortlist. It is resumable.
   Result<bool> Run();
-  // Returns the best members, in the order of their estimates. REQUIRES: Run has returned true.
+  // Returns the best members, in the order of their estimates, or none if the search has given up.
+  // REQUIRES: Run has returned true.
   const std::vector<Member>& shortlist() const { return best_; }
 
  private:
@@ -53,10 +54,13 @@ class CellSearch {
   const IdSet* const among_;
   CellOrder cells_;
   const SignProbe probe_;
+  std::vector<MemberId> removed_;  // of the present cell
   std::vector<Member> best_;
   double cutoff_;  // No member at a greater distance can enter the shortlist.
   std::uint64_t seen_ = 0;
   std::uint64_t next_check_;
+  // A longer scan shows that the cells do not suit the data, and costs as much as an exact one.
+  const std::uint64_t members_max_;
   std::size_t held_bytes_ = 0;
 };
 

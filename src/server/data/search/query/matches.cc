@@ -147,9 +147,7 @@ Result<bool> Matches::DescribeNeighbours() {
         context_.Insert(state.neighbour_ids, neighbours[state.neighbour_ids.size()].id));
   }
   if (state.describer == nullptr) {
-    Demand demand = DemandOfScores();
-    demand.is_narrowed = true;
-    ASSIGN_OR_RETURN(state.describer, PlanFilter(context_, query_.filter, demand));
+    ASSIGN_OR_RETURN(state.describer, PlanFilter(context_, query_.filter, DemandOfScores()));
   }
   if (!state.has_prepared_describer) {
     ASSIGN_OR_RETURN(state.has_prepared_describer, state.describer->Prepare());

@@ -29,7 +29,7 @@ std::uint64_t WantedOf(const Field& field, const Query::Nearest& nearest) {
 }
 
 // Returns the number of matches up to which the codes of all of them are read.
-std::uint64_t ExactMatchesMax(const QueryContext& context, const Query::Nearest& nearest) {
+Result<std::uint64_t> ExactMatchesMax(const QueryContext& context, const Query::Nearest& nearest) {
   // A larger shortlist could not be sorted within a time slice.
   constexpr std::uint64_t kWantedMax = 1000;
   // A narrow filter makes the search read most cells, and this many members cost as much as a code.
@@ -38,6 +38,14 @@ std::uint64_t ExactMatchesMax(const QueryContext& context, const Query::Nearest&
   const Field& field = context.schema().fields[nearest.to.field];
   const std::uint64_t wanted = WantedOf(field, nearest);
   if (!HasCells(context.schema(), field) || wanted > kWantedMax) return UINT64_MAX;
+  if (field.vector.metric == Metric::kInnerProduct) {
+    // A long vector wins many products, but the centroid of its cell does not show its length.
+    constexpr double kLongestToMeanMax = 1.3;
+    ASSIGN_OR_RETURN(
+        const Lengths lengths,
+        CellTree(context.index().keys, nearest.to.field, field).ReadLengths(context.records()));
+    if (lengths.longest * lengths.count > kLongestToMeanMax * lengths.sum) return UINT64_MAX;
+  }
   return std::max(kSmallIndexFactor * wanted, context.counters().documents / kMembersPerCode);
 }
 
@@ -125,7 +133,7 @@ Result<std::unique_ptr<NearestSearch>> NearestSearch::New(QueryContext& context,
                                                           const IdSet* among) {
   std::string method =
       among != nullptr ? "reads the codes of the filter's matches" : "scans all codes";
-  const std::uint64_t exact_max = ExactMatchesMax(context, nearest);
+  ASSIGN_OR_RETURN(const std::uint64_t exact_max, ExactMatchesMax(context, nearest));
   if (context.counters().documents > exact_max) {
     method = among == nullptr ? "scans the nearest cells"
                               : fmt::format("{}, or the nearest cells if there are more than {}",
@@ -134,14 +142,16 @@ Result<std::unique_ptr<NearestSearch>> NearestSearch::New(QueryContext& context,
   ASSIGN_OR_RETURN(
       auto comparer,
       VectorComparer::New(context, nearest.to, method + ", and loads the nearest candidates"));
-  return std::make_unique<NearestSearch>(context, nearest, among, std::move(comparer));
+  return std::make_unique<NearestSearch>(context, nearest, among, exact_max, std::move(comparer));
 }
 
 NearestSearch::NearestSearch(QueryContext& context, const Query::Nearest& nearest,
-                             const IdSet* among, std::unique_ptr<VectorComparer> comparer)
+                             const IdSet* among, std::uint64_t exact_max,
+                             std::unique_ptr<VectorComparer> comparer)
     : context_(context),
       request_(nearest),
       among_(among),
+      exact_max_(exact_max),
       comparer_(std::move(comparer)),
       upper_bounds_(context, nearest.count),
       nearest_(context, nearest.count) {}
@@ -171,7 +181,7 @@ Status NearestSearch::Start() {
   constexpr std::uint64_t kPreparingWorkPerDimension = 32;
   constexpr std::size_t kFirstMembersFactor = 4;
   const std::uint64_t matches = among_ != nullptr ? among_->size() : context_.counters().documents;
-  phase_ = matches > ExactMatchesMax(context_, request_) ? Phase::kCells : Phase::kAllCodes;
+  phase_ = matches > exact_max_ ? Phase::kCells : Phase::kAllCodes;
   if (phase_ == Phase::kAllCodes) return OkStatus();
   const Field& field = context_.schema().fields[request_.to.field];
   RETURN_IF_ERROR(context_.Spend(kPreparingWorkPerDimension * field.vector.dimensions));

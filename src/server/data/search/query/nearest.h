@@ -61,7 +61,7 @@ class NearestSearch {
                                                     const Query::Nearest& nearest,
                                                     const IdSet* among);
   NearestSearch(QueryContext& context, const Query::Nearest& nearest, const IdSet* among,
-                std::unique_ptr<VectorComparer> comparer);
+                std::uint64_t exact_max, std::unique_ptr<VectorComparer> comparer);
 
   // Finds the result, in the order of the distances and then of the IDs. It is resumable.
   Result<bool> Run();
@@ -82,6 +82,7 @@ class NearestSearch {
   QueryContext& context_;
   const Query::Nearest& request_;
   const IdSet* const among_;
+  const std::uint64_t exact_max_;  // Up to this many matches, all their codes are read.
   const std::unique_ptr<VectorComparer> comparer_;
   Phase phase_ = Phase::kStart;
 
