@@ -249,8 +249,11 @@ CLUSTER_TEST(ClusterTimeTest, ReadsOfLiveKeysNeedNoEntryAndShowTheCurrentTtl) {
   for (int round = 0; round < 30; ++round, Pass(100)) {
     const std::uint64_t asked_at = NowMs();
     const std::uint64_t ttl = std::stoull(Ask(round % 3, "PTTL a"));
-    EXPECT_GE(NowMs() + ttl + kEstimateErrorMs, earliest_end);
-    EXPECT_LE(asked_at + ttl, latest_end + kEstimateErrorMs);
+    // The cluster's time may differ by 1% of the elapsed time while it approaches the system
+    // clocks.
+    const std::uint64_t tolerance = kEstimateErrorMs + (NowMs() + 60'000 - earliest_end) / 100;
+    EXPECT_GE(NowMs() + ttl + tolerance, earliest_end);
+    EXPECT_LE(asked_at + ttl, latest_end + tolerance);
   }
   EXPECT_LE(StatusOf(0).log_last_index - first, 6u);
 }
