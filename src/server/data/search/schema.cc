@@ -214,6 +214,14 @@ class SchemaParser {
     ASSIGN_OR_RETURN(const std::size_t algorithm, ChoiceFor("the algorithm", kAlgorithmNames));
     field.algorithm = kAlgorithmNames[algorithm];
     ASSIGN_OR_RETURN(const auto parameters, ListOf(field.algorithm));
+    // No field begins with the name of a parameter and a number.
+    const bool is_parameter_left = rest_.size() >= 2 && protocol::ParseFloat(rest_[1]) &&
+                                   SchemaParser(rest_).TakeOneOf(kGraphParameters);
+    if (parameters.size() % 2 != 0 || is_parameter_left) {
+      return InvalidSchema(
+          fmt::format("the number after {} must count all names and values of its parameters",
+                      field.algorithm));
+    }
     return SchemaParser(parameters).ParseVectorParameters(field);
   }
 

@@ -49,6 +49,8 @@ TEST(SchemaTest, AnErrorNamesItsCause) {
       {"SCHEMA a TAG SEPARATOR ab", "a single character"},
       {"SCHEMA a TAG NOINDEX INDEXMISSING", "exclude each other"},
       {"SCHEMA v VECTOR SVS-VAMANA 0", "'SVS-VAMANA' is not supported"},
+      {"SCHEMA v VECTOR HNSW 3 TYPE FLOAT32 DIM 2", "the number after HNSW must count"},
+      {"SCHEMA v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 16", "must count"},
       {"SCHEMA v VECTOR FLAT 4 TYPE FLOAT32 DIM 2", "Missing mandatory parameter"},
       {"SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1.5 DISTANCE_METRIC L2", "DIM must be an integer"},
       {"SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 0 DISTANCE_METRIC L2", "from 1 to 32768"},

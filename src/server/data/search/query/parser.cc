@@ -355,10 +355,15 @@ class QueryParser {
     if (name == "yield_distance_as" || name == "as") return Yield(std::move(value), to);
     if (name == "ef_runtime") {
       to.effort = protocol::ParseInteger(value).value_or(-1);
-      return *to.effort <= INT64_MAX ? OkStatus()
-                                     : InvalidQuery("EF_RUNTIME needs an integer of at least 0");
+      return *to.effort <= INT64_MAX
+                 ? OkStatus()
+                 : InvalidQuery("EF_RUNTIME needs an integer from 0 to 2^63 - 1");
     }
-    return TunesGraph(name) ? OkStatus() : UnsupportedAttribute(name);
+    if (TunesGraph(name)) return OkStatus();
+    return InvalidQuery(
+        fmt::format("the attribute `{}` is not supported on a vector clause: use AS, "
+                    "YIELD_DISTANCE_AS or EF_RUNTIME",
+                    EscapeBytes(name)));
   }
 
   static Error UnsupportedAttribute(std::string_view name) {
