@@ -19,18 +19,19 @@ using cluster_test::SimCluster;
 using testing::IsEmpty;
 using testing::Not;
 
+// Small cells let a small index use them.
 constexpr const char* kCreate =
-    "FT.CREATE i SCHEMA v VECTOR HNSW 6 TYPE UINT8 DIM 6 DISTANCE_METRIC L2 n NUMERIC";
+    "FT.CREATE i SCHEMA v VECTOR HNSW 8 M 2 TYPE UINT8 DIM 6 DISTANCE_METRIC L2 n NUMERIC";
 
 // Stores the keys 1 to 4500. The vector of each has the digits of its number in base 5, as the
-// letters a, f, k, p and u.
+// characters 0, B, T, f and x.
 void Fill(RespClient client, int database = 0) {
   client.Ask(fmt::format("SELECT {}\n{}", database, kCreate));
   for (int first = 1; first <= 4500; first += 500) {
     ASSERT_EQ(client.AskWords({"EVAL", R"lua(
       for n = ARGV[1], ARGV[1] + 499 do
         local word, rest = '', n
-        for i = 1, 6 do word, rest = word .. string.char(97 + rest % 5 * 5), math.floor(rest / 5) end
+        for i = 1, 6 do word, rest = word .. string.char(48 + rest % 5 * 18), math.floor(rest / 5) end
         redis.call('HSET', n, 'v', word, 'n', n)
       end
       return 1)lua",
@@ -39,11 +40,13 @@ void Fill(RespClient client, int database = 0) {
   }
 }
 
-// The key 7 has this vector, and the key 8 is the second nearest.
+// The key 7 is the nearest to this vector, and the key 8 the second nearest.
 constexpr const char* kNearest =
-    "FT.SEARCH i '*=>[KNN 2 @v $q]' PARAMS 2 q mfaaaa NOCONTENT DIALECT 2";
+    "FT.SEARCH i '*=>[KNN 2 @v $q]' PARAMS 2 q ZB0000 NOCONTENT DIALECT 2";
 constexpr const char* kNearestReply = R"([2 "7" "8"])";
-constexpr const char* kPlan = "FT.EXPLAIN i '*=>[KNN 2 @v $q]' PARAMS 2 q mfaaaa DIALECT 2";
+constexpr const char* kPlan = "FT.EXPLAIN i '*=>[KNN 2 @v $q]' PARAMS 2 q ZB0000 DIALECT 2";
+constexpr const char* kProfile =
+    "FT.PROFILE i SEARCH QUERY '*=>[KNN 2 @v $q]' PARAMS 2 q ZB0000 DIALECT 2";
 
 void ExpectSound(const Db& db) {
   EXPECT_THAT(service::CheckCollectionsAndIndexes(db).value(), IsEmpty());
@@ -52,15 +55,17 @@ void ExpectSound(const Db& db) {
 SIM_TEST(SearchCellsTest, ExpiredVectorsAreMaskedAndTheResultStaysFull) {
   Fill(Connect());
   EXPECT_THAT(Ask(kPlan), HasSubstr("scans the nearest cells"));
+  EXPECT_THAT(Ask(kProfile), HasSubstr("this result is approximate"));
   EXPECT_EQ(Ask(kNearest), kNearestReply);
-  EXPECT_EQ(Ask("FT.SEARCH i '@n:[8 +inf]=>[KNN 1 @v $q]' PARAMS 2 q mfaaaa NOCONTENT DIALECT 2"),
+  EXPECT_EQ(Ask("FT.SEARCH i '@n:[8 +inf]=>[KNN 1 @v $q]' PARAMS 2 q ZB0000 NOCONTENT DIALECT 2"),
             R"([1 "8"])");
   Ask("EVAL \"for n = 8, 4499 do redis.call('PEXPIRE', n, 500) end\" 0\nHPEXPIRE 7 500 FIELDS 1 v");
   Pass(501);
-  EXPECT_THAT(Ask("FT.SEARCH i '*=>[KNN 10 @v $q]' PARAMS 2 q mfaaaa NOCONTENT DIALECT 2"),
+  EXPECT_THAT(Ask("FT.SEARCH i '*=>[KNN 10 @v $q]' PARAMS 2 q ZB0000 NOCONTENT DIALECT 2"),
               testing::AllOf(StartsWith("[7 "), HasSubstr("4500"), Not(HasSubstr(R"("7")"))));
   Pass(20'000);
   EXPECT_THAT(Ask(kPlan), HasSubstr("scans all codes"));
+  EXPECT_THAT(Ask(kProfile), HasSubstr("this result is exact"));
   CutPower();
   ExpectSound(db());
 }
@@ -69,7 +74,7 @@ SIM_TEST(SearchCellsTest, DocumentsWithThousandsOfVectorsCostNoMoreThanTheirVect
   settings.max_request_size = 16u << 20;
   Ask("FT.CREATE i ON JSON SCHEMA $[*] AS v VECTOR HNSW 6 TYPE UINT8 DIM 6 DISTANCE_METRIC L2");
   const auto work_of = [this](const char* key, int count) {
-    std::string text = "[[109,102,97,97,97,97]";
+    std::string text = "[[90,66,48,48,48,48]";
     for (int n = 1; n < count; ++n)
       text += fmt::format(",[{},{},{},{},1,1]", n % 7, n % 251, n % 13, n % 97);
     const std::uint64_t before = db().GetStats().user_bytes_written;
@@ -97,7 +102,7 @@ SIM_TEST(SearchCellsTest, AFullDiskAdmitsTheDeletionOfVectors) {
   CutPower();
   fs.Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
   Ask("DEL nothing\nBEACH.DELRANGE y z\nBEACH.FLUSH\nBEACH.DELRANGE y z");
-  ASSERT_THAT(Ask("HSET new v aaaaaa"), HasSubstr("TRYAGAIN no space"));
+  ASSERT_THAT(Ask("HSET new v 000000"), HasSubstr("TRYAGAIN no space"));
   for (int n = 9; n < 300; ++n) ASSERT_EQ(Ask(fmt::format("DEL {}", n)), "1");
   EXPECT_EQ(Ask(kNearest), kNearestReply);
   ExpectSound(db());
@@ -118,7 +123,7 @@ CLUSTER_TEST(SearchCellsTest, AnIndexOfTheOldFormatGetsItsCellsAndKeepsThemInAFa
   const int leader = Leader();
   Crash(leader);
   LeaderOtherThan(leader);
-  EXPECT_EQ(Ask(Follower(), std::string("HSET new v mfaaaa\nDEL 7\n") + kNearest),
+  EXPECT_EQ(Ask(Follower(), std::string("HSET new v ZB0000\nDEL 7\n") + kNearest),
             R"(1, 1, [2 "new" "8"])");
   ExpectSound(*ShardOf(Leader()).db.Current());
 }

@@ -38,7 +38,7 @@ Vector WithUnitLength(Vector vector) {
 // An index whose keys are numbers, and a copy of its vectors. They cluster around topics.
 class World {
  public:
-  World(std::uint64_t seed, Metric metric, int m = 4, std::size_t dimensions = kDimensions)
+  World(std::uint64_t seed, Metric metric, int m = 2, std::size_t dimensions = kDimensions)
       : random(seed),
         index(
             fmt::format("SCHEMA t TAG v VECTOR HNSW 8 TYPE FLOAT64 DIM {} DISTANCE_METRIC {} M {}",
@@ -204,7 +204,7 @@ TEST_F(CellsTest, MostRemovalsWriteNoPage) {
 }
 
 TEST_F(CellsTest, DataThatDoesNotSuitTheCellsIsSearchedExactly) {
-  World scattered(seed_, Metric::kCosine, /*m=*/16, /*dimensions=*/64);
+  World scattered(seed_, Metric::kCosine, /*m=*/4, /*dimensions=*/64);
   scattered.transform = [&](const Vector& at) { return scattered.Around(Vector(at.size()), 1); };
   World with_long_vectors(seed_, Metric::kInnerProduct);
   with_long_vectors.transform = [&](Vector at) {
@@ -216,6 +216,13 @@ TEST_F(CellsTest, DataThatDoesNotSuitTheCellsIsSearchedExactly) {
     for (int key = 0; key < 2 * kLarge; ++key) world->Put(key, world->Draw(key));
     EXPECT_EQ(world->Recall(), 1);
   }
+}
+
+TEST_F(CellsTest, AnIndexOfFewCellsReadsNoneOfThem) {
+  World world(seed_, Metric::kL2, /*m=*/16);
+  for (int key = 0; key < kLarge; ++key) world.Put(key, world.Draw(key));
+  EXPECT_EQ(world.Recall(), 1);
+  EXPECT_EQ(world.work.records, 0u);
 }
 
 TEST_F(CellsTest, TheDefaultRecallHoldsAfterSkewedWritesAndWithFilters) {
@@ -245,7 +252,8 @@ TEST_F(CellsTest, TheDefaultRecallHoldsAfterSkewedWritesAndWithFilters) {
 }
 
 TEST_F(CellsTest, TenTimesTheVectorsCostFarLessThanTenTimesTheWork) {
-  World world(seed_, Metric::kCosine);
+  constexpr int kCount = 8000;
+  World world(seed_, Metric::kCosine, /*m=*/4);
   auto grow_to = [&world, key = 0](int count) mutable {
     for (; key < count - 500; ++key) world.Put(key, world.Draw(key));
     world.index.memory.accesses = 0;
@@ -254,8 +262,8 @@ TEST_F(CellsTest, TenTimesTheVectorsCostFarLessThanTenTimesTheWork) {
     EXPECT_GE(world.Recall(), 0.95);
     return std::pair(accesses, world.work.records + world.work.codes);
   };
-  const auto [small_writes, small_queries] = grow_to(kLarge);
-  const auto [large_writes, large_queries] = grow_to(SampleSize(10 * kLarge, 2 * kLarge));
+  const auto [small_writes, small_queries] = grow_to(kCount);
+  const auto [large_writes, large_queries] = grow_to(SampleSize(10 * kCount, 2 * kCount));
   EXPECT_LT(large_writes, 2 * small_writes);
   EXPECT_LT(large_queries, 4 * small_queries);
 }

@@ -35,18 +35,20 @@ Result<std::uint64_t> ExactMatchesMax(const QueryContext& context, const Query::
   // A narrow filter makes the search read most cells, and this many members cost as much as a code.
   constexpr std::uint64_t kMembersPerCode = 32;
   constexpr std::uint64_t kSmallIndexFactor = 400;
+  // A search among embeddings reads about a hundred cells, which is too much of a smaller index.
+  constexpr std::uint64_t kSmallIndexCells = 240;
   const Field& field = context.schema().fields[nearest.to.field];
   const std::uint64_t wanted = WantedOf(field, nearest);
   if (!HasCells(context.schema(), field) || wanted > kWantedMax) return UINT64_MAX;
+  const CellTree tree(context.index().keys, nearest.to.field, field);
   if (field.vector.metric == Metric::kInnerProduct) {
     // A long vector wins many products, but the centroid of its cell does not show its length.
     constexpr double kLongestToMeanMax = 1.3;
-    ASSIGN_OR_RETURN(
-        const Lengths lengths,
-        CellTree(context.index().keys, nearest.to.field, field).ReadLengths(context.records()));
+    ASSIGN_OR_RETURN(const Lengths lengths, tree.ReadLengths(context.records()));
     if (lengths.longest * lengths.count > kLongestToMeanMax * lengths.sum) return UINT64_MAX;
   }
-  return std::max(kSmallIndexFactor * wanted, context.counters().documents / kMembersPerCode);
+  return std::max({kSmallIndexFactor * wanted, kSmallIndexCells * tree.members_max,
+                   context.counters().documents / kMembersPerCode});
 }
 
 class VectorRangeMatcher final : public Matcher {
@@ -135,9 +137,10 @@ Result<std::unique_ptr<NearestSearch>> NearestSearch::New(QueryContext& context,
       among != nullptr ? "reads the codes of the filter's matches" : "scans all codes";
   ASSIGN_OR_RETURN(const std::uint64_t exact_max, ExactMatchesMax(context, nearest));
   if (context.counters().documents > exact_max) {
-    method = among == nullptr ? "scans the nearest cells"
-                              : fmt::format("{}, or the nearest cells if there are more than {}",
-                                            method, exact_max);
+    method = among == nullptr
+                 ? "scans the nearest cells (approximate)"
+                 : fmt::format("{}, or the nearest cells (approximate) if there are more than {}",
+                               method, exact_max);
   }
   ASSIGN_OR_RETURN(
       auto comparer,
@@ -172,9 +175,15 @@ Result<bool> NearestSearch::Run() {
     ASSIGN_OR_RETURN(const bool has_seen_all,
                      among_ == nullptr ? ConsiderAll() : ConsiderMatches());
     if (!has_seen_all) return false;
-    phase_ = Phase::kDocuments;
+    BeginDocuments("exact");
   }
   return LoadCandidates();
+}
+
+void NearestSearch::BeginDocuments(std::string_view accuracy) {
+  phase_ = Phase::kDocuments;
+  if (context_.is_explained())
+    comparer_->account().method += fmt::format("; this result is {}", accuracy);
 }
 
 Status NearestSearch::Start() {
@@ -206,7 +215,7 @@ Result<bool> NearestSearch::ConsiderShortlist() {
   std::string codes;
   for (; next_member_ < members.size(); ++next_member_) {
     if (next_member_ >= members_end_ && estimates_->is_full()) {
-      phase_ = Phase::kDocuments;
+      BeginDocuments("approximate");
       return true;
     }
     if (context_.ShouldYield()) return false;

@@ -72,6 +72,7 @@ class NearestSearch {
   enum class Phase : std::uint8_t { kStart, kCells, kShortlist, kAllCodes, kDocuments };
 
   Status Start();
+  void BeginDocuments(std::string_view accuracy);
   // The next four functions are resumable.
   Result<bool> ConsiderShortlist();
   Result<bool> ConsiderAll();
