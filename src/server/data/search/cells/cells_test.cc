@@ -225,6 +225,21 @@ TEST_F(CellsTest, AnIndexOfFewCellsReadsNoneOfThem) {
   EXPECT_EQ(world.work.records, 0u);
 }
 
+TEST_F(CellsTest, TheSizeOfTheIndexDecidesThePathAndTheDefaultEffort) {
+  World world(seed_, Metric::kL2, /*m=*/4);
+  for (int key = 0; key < kLarge; ++key) world.Put(key, world.Draw(key), "all");
+  const auto members_at = [&world](std::uint64_t documents, const std::string& tag) {
+    const IndexKeys& keys = world.index.index().keys;
+    Counters counters = Counters::Read(world.index.memory, keys).value();
+    counters.documents = documents;
+    EXPECT_TRUE(counters.Write(world.index.memory, keys).ok());
+    EXPECT_GE(world.Recall(tag), 0.95);
+    return world.work.records;
+  };
+  EXPECT_GT(members_at(10 * kLarge, "all"), 0u);
+  EXPECT_GT(members_at(3'000'000, ""), members_at(300'000, "") * 3 / 2);
+}
+
 TEST_F(CellsTest, TheDefaultRecallHoldsAfterSkewedWritesAndWithFilters) {
   constexpr int kCount = 2 * kLarge;
   for (const Metric metric : {Metric::kL2, Metric::kInnerProduct, Metric::kCosine}) {

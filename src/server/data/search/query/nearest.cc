@@ -1,6 +1,7 @@
 #include "search/query/nearest.h"
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <cstdint>
 #include <functional>
@@ -22,10 +23,14 @@ void PrefetchNextCode(std::string_view value) {
 }
 
 // Returns the number of neighbours that a search of the cells must settle.
-std::uint64_t WantedOf(const Field& field, const Query::Nearest& nearest) {
-  constexpr std::uint64_t kWantedMin = 10;
+std::uint64_t WantedOf(const QueryContext& context, const Query::Nearest& nearest) {
+  // At one effort, the recall falls as the index grows. Each doubling beyond this size adds a step.
+  constexpr std::uint64_t kWantedMin = 10, kLargeIndex = 400'000, kWantedStep = 4;
+  const std::uint64_t doublings = std::bit_width(context.counters().documents / kLargeIndex);
+  const Field& field = context.schema().fields[nearest.to.field];
   const auto effort = static_cast<std::uint64_t>(GraphParameter(field, "EF_RUNTIME", 0));
-  return std::max({kWantedMin, nearest.count, nearest.to.effort.value_or(effort)});
+  return std::max(
+      {kWantedMin + kWantedStep * doublings, nearest.count, nearest.to.effort.value_or(effort)});
 }
 
 // Returns the number of matches up to which the codes of all of them are read.
@@ -38,17 +43,17 @@ Result<std::uint64_t> ExactMatchesMax(const QueryContext& context, const Query::
   // A search among embeddings reads about a hundred cells, which is too much of a smaller index.
   constexpr std::uint64_t kSmallIndexCells = 240;
   const Field& field = context.schema().fields[nearest.to.field];
-  const std::uint64_t wanted = WantedOf(field, nearest);
+  const std::uint64_t wanted = WantedOf(context, nearest);
   if (!HasCells(context.schema(), field) || wanted > kWantedMax) return UINT64_MAX;
   const CellTree tree(context.index().keys, nearest.to.field, field);
+  if (context.counters().documents <= kSmallIndexCells * tree.members_max) return UINT64_MAX;
   if (field.vector.metric == Metric::kInnerProduct) {
     // A long vector wins many products, but the centroid of its cell does not show its length.
     constexpr double kLongestToMeanMax = 1.3;
     ASSIGN_OR_RETURN(const Lengths lengths, tree.ReadLengths(context.records()));
     if (lengths.longest * lengths.count > kLongestToMeanMax * lengths.sum) return UINT64_MAX;
   }
-  return std::max({kSmallIndexFactor * wanted, kSmallIndexCells * tree.members_max,
-                   context.counters().documents / kMembersPerCode});
+  return std::max(kSmallIndexFactor * wanted, context.counters().documents / kMembersPerCode);
 }
 
 class VectorRangeMatcher final : public Matcher {
@@ -198,7 +203,7 @@ Status NearestSearch::Start() {
   std::string code;
   AppendCode(comparer_->query(), code);
   ASSIGN_OR_RETURN(const Vector point, tree_->PointOf(code));
-  const std::uint64_t wanted = WantedOf(field, request_);
+  const std::uint64_t wanted = WantedOf(context_, request_);
   cells_.emplace(context_, comparer_->account(), *tree_, point, wanted, among_);
   estimates_.emplace(context_, wanted);
   members_end_ = kFirstMembersFactor * wanted;
