@@ -7,9 +7,9 @@
 //   m cell(8) 0 member(12)      nothing: this member of the cell is removed
 //   m cell(8) 1 page(1)         members: each is document(8) slot(4) and a sign code
 //   n node(8)                   level(1), and children: each is id(8) and the code of its centroid
-//   o member(12)                the code of a vector whose document has several, by its first
-//   member p member(12)                the cell of this member u id(8)                     the node
-//   whose child this cell or node is
+//   o member(12)                the code of one of several vectors, by its first member
+//   p member(12)                the cell of this member
+//   u id(8)                     the node whose child this cell or node is
 //
 // Invariants:
 //   1. Each vector of the field has two members, in two different cells, which their place records
