@@ -4,26 +4,11 @@ namespace beachdb {
 
 namespace {
 
-template <typename T>
-void PutFixed(std::string& out, T v) {
-  char bytes[sizeof v];
-  std::memcpy(bytes, &v, sizeof v);
-  out.append(bytes, sizeof v);
-}
-
-template <typename T>
-bool GetFixed(std::string_view& in, T& v) {
-  if (in.size() < sizeof v) return false;
-  v = LoadFixed<T>(in.data());
-  in.remove_prefix(sizeof v);
-  return true;
-}
-
 // Decodes a varint, which stores 7 bits per byte with the lowest bits first. Returns false if the
 // value does not fit in T. Also returns false if a varint of several bytes ends in a zero byte,
 // because that is not the shortest encoding of the number.
 template <typename T>
-bool GetVarint(std::string_view& in, T& v) {
+bool DecodeVarint(std::string_view& in, T& v) {
   constexpr int kBits = 8 * sizeof(T);
   constexpr std::size_t kMaxBytes = (kBits + 6) / 7;
   T value = 0;
@@ -45,10 +30,6 @@ bool GetVarint(std::string_view& in, T& v) {
 
 }  // namespace
 
-void PutFixed16(std::string& out, std::uint16_t v) { PutFixed(out, v); }
-void PutFixed32(std::string& out, std::uint32_t v) { PutFixed(out, v); }
-void PutFixed64(std::string& out, std::uint64_t v) { PutFixed(out, v); }
-
 void PutVarint32(std::string& out, std::uint32_t v) { PutVarint64(out, v); }
 
 void PutVarint64(std::string& out, std::uint64_t v) {
@@ -62,11 +43,8 @@ void PutLengthPrefixed(std::string& out, std::string_view bytes) {
   out.append(bytes);
 }
 
-bool GetFixed16(std::string_view& in, std::uint16_t& v) { return GetFixed(in, v); }
-bool GetFixed32(std::string_view& in, std::uint32_t& v) { return GetFixed(in, v); }
-bool GetFixed64(std::string_view& in, std::uint64_t& v) { return GetFixed(in, v); }
-bool GetVarint32(std::string_view& in, std::uint32_t& v) { return GetVarint(in, v); }
-bool GetVarint64(std::string_view& in, std::uint64_t& v) { return GetVarint(in, v); }
+bool GetAnyVarint(std::string_view& in, std::uint32_t& v) { return DecodeVarint(in, v); }
+bool GetAnyVarint(std::string_view& in, std::uint64_t& v) { return DecodeVarint(in, v); }
 
 bool GetLengthPrefixed(std::string_view& in, std::string_view& bytes) {
   std::string_view rest = in;

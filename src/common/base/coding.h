@@ -29,9 +29,13 @@ inline void StoreFixed16(char* p, std::uint16_t v) { std::memcpy(p, &v, sizeof v
 inline void StoreFixed32(char* p, std::uint32_t v) { std::memcpy(p, &v, sizeof v); }
 inline void StoreFixed64(char* p, std::uint64_t v) { std::memcpy(p, &v, sizeof v); }
 
-void PutFixed16(std::string& out, std::uint16_t v);
-void PutFixed32(std::string& out, std::uint32_t v);
-void PutFixed64(std::string& out, std::uint64_t v);
+template <typename T>
+inline void PutFixed(std::string& out, T v) {
+  out.append(reinterpret_cast<const char*>(&v), sizeof v);
+}
+inline void PutFixed16(std::string& out, std::uint16_t v) { PutFixed(out, v); }
+inline void PutFixed32(std::string& out, std::uint32_t v) { PutFixed(out, v); }
+inline void PutFixed64(std::string& out, std::uint64_t v) { PutFixed(out, v); }
 
 // These functions write a varint at `p` and return a pointer just past it. `p` must have space for
 // 5 bytes (StoreVarint32) or 10 bytes (StoreVarint64).
@@ -51,11 +55,29 @@ void PutVarint64(std::string& out, std::uint64_t v);
 // Appends the length of `bytes` as a 32-bit varint, followed by the bytes.
 void PutLengthPrefixed(std::string& out, std::string_view bytes);
 
-bool GetFixed16(std::string_view& in, std::uint16_t& v);
-bool GetFixed32(std::string_view& in, std::uint32_t& v);
-bool GetFixed64(std::string_view& in, std::uint64_t& v);
-bool GetVarint32(std::string_view& in, std::uint32_t& v);
-bool GetVarint64(std::string_view& in, std::uint64_t& v);
+template <typename T>
+inline bool GetFixed(std::string_view& in, T& v) {
+  if (in.size() < sizeof v) return false;
+  v = LoadFixed<T>(in.data());
+  in.remove_prefix(sizeof v);
+  return true;
+}
+inline bool GetFixed16(std::string_view& in, std::uint16_t& v) { return GetFixed(in, v); }
+inline bool GetFixed32(std::string_view& in, std::uint32_t& v) { return GetFixed(in, v); }
+inline bool GetFixed64(std::string_view& in, std::uint64_t& v) { return GetFixed(in, v); }
+
+// These two functions decode a varint of any length. GetVarint handles the usual one byte inline.
+bool GetAnyVarint(std::string_view& in, std::uint32_t& v);
+bool GetAnyVarint(std::string_view& in, std::uint64_t& v);
+template <typename T>
+inline bool GetVarint(std::string_view& in, T& v) {
+  if (in.empty() || static_cast<unsigned char>(in.front()) >= 0x80) return GetAnyVarint(in, v);
+  v = static_cast<unsigned char>(in.front());
+  in.remove_prefix(1);
+  return true;
+}
+inline bool GetVarint32(std::string_view& in, std::uint32_t& v) { return GetVarint(in, v); }
+inline bool GetVarint64(std::string_view& in, std::uint64_t& v) { return GetVarint(in, v); }
 bool GetLengthPrefixed(std::string_view& in, std::string_view& bytes);
 
 // KeyPrefix32 and KeyPrefix64 return the first 4 or 8 bytes of `key` as a big-endian integer.
