@@ -642,7 +642,8 @@ class Db {
 
  private:
   friend class Keyspace;
-  friend class PinnedTables;  // gives backups access to the engine's table files
+  friend class PinnedTables;   // gives backups access to the engine's table files
+  friend class ResidentPages;  // lets the server's cache of collections follow the commits
   explicit Db(std::unique_ptr<Engine> engine);
   std::unique_ptr<Engine> engine_;
 };

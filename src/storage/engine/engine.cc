@@ -282,6 +282,7 @@ Status Engine::SetMemoryBudget(std::size_t bytes) {
   tables_->SetMemoryMax(TableMemoryMax(bytes));
   // The block cache comes last, so that it can keep the memory that the others have just released.
   context_.blocks.SetBudget(bytes);
+  if (observer_ != nullptr) observer_->OnBudgetChange();
   return OkStatus();
 }
 

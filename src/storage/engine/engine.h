@@ -37,6 +37,7 @@
 #include "engine/pinned_tables.h"
 #include "engine/read_only_environment.h"
 #include "engine/retry_queue.h"
+#include "kv/commit_observer.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
 #include "tree/read_state.h"
@@ -153,6 +154,19 @@ class Engine {
   Status Close();
   bool in_use() const;
 
+  // Reports all later commits to `observer`, which the engine then owns. It is the only observer.
+  // REQUIRES: the engine is writable, and no other thread uses it.
+  void Observe(std::unique_ptr<CommitObserver> observer) {
+    observer_ = std::move(observer);
+    write_path_->SetObserver(observer_.get());
+  }
+  CommitObserver* observer() const { return observer_.get(); }
+  // The observer uses the next three functions.
+  std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options,
+                                           bool memory_only = false);
+  Seqno visible_seqno() const { return context_.snapshots.visible(); }
+  BlockCache& memory_budget() { return context_.blocks; }
+
  private:
   friend class ActiveTransaction;
 
@@ -184,8 +198,6 @@ class Engine {
   ReadState* StateFor(const ReadOptions& options, Seqno* snapshot) const;
   // Implements StateFor in a read-only engine.
   ReadState* FollowedStateFor(const Snapshot* given, Seqno* snapshot) const;
-  std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options,
-                                           bool memory_only = false);
   // Fills in the writer, and makes the next commit set the feature flags that `batch` needs.
   void Fill(Writer& writer, const WriteBatch& batch, const WriteOptions& options);
 
@@ -205,6 +217,7 @@ class Engine {
   std::unique_ptr<Follower> follower_;  // nullptr if the database is writable
   std::unique_ptr<Background> background_;
   std::unique_ptr<WritePath> write_path_;
+  std::unique_ptr<CommitObserver> observer_;
   // This mutex serializes SetMemoryBudget, and is taken before all other locks.
   Mutex budget_mu_;
   bool in_memory_ = false;  // set once, during open

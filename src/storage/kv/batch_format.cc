@@ -161,7 +161,8 @@ std::uint32_t CountGuards(std::string_view batch) {
   return guards;
 }
 
-Status AppendBatchOp(std::string& batch, const BatchOp& op) {
+// Appends `op`, with `head` before its value.
+static inline Status AppendWithHead(std::string& batch, const BatchOp& op, std::string_view head) {
   CHECK(batch.size() >= kBatchHeaderSize && IsKind(op.kind));
   if (op.key.size() < kMinKeySize || op.key.size() > kMaxKeySize) {
     return Invalid(
@@ -172,13 +173,13 @@ Status AppendBatchOp(std::string& batch, const BatchOp& op) {
     return Invalid(fmt::format("value of key '{}': expected at most {} bytes, found {}",
                                EscapeBytes(op.key), kMaxValueSize, op.value.size()));
   }
-  if (op.kind > Kind::kPut) [[unlikely]] {
+  if (op.kind > Kind::kPut && head.empty()) [[unlikely]] {
     const char* fault = ValueFault(op.kind, op.key, op.value);
     if (fault != nullptr) {
       return Invalid(fmt::format("operation on key '{}': {}", EscapeBytes(op.key), fault));
     }
   }
-  const std::size_t size_max = batch.size() + BatchOpSizeMax(op.key, op.value);
+  const std::size_t size_max = batch.size() + BatchOpSizeMax(op.key, op.value) + head.size();
   if (size_max > kMaxBatchSize) {
     return Invalid(fmt::format("batch: expected at most {} bytes, would be {}; split it",
                                kMaxBatchSize, size_max));
@@ -190,9 +191,19 @@ Status AppendBatchOp(std::string& batch, const BatchOp& op) {
   // Reserve the space first, so that a failed allocation cannot leave a partial operation in the
   // batch.
   if (batch.capacity() < size_max) batch.reserve(std::max(size_max, 2 * batch.capacity()));
-  EncodeBatchOp(batch, op);
+  EncodeBatchOp(batch, op, head);
   StoreFixed32(batch.data(), count + 1);
   return OkStatus();
+}
+
+Status AppendBatchOp(std::string& batch, const BatchOp& op) {
+  return AppendWithHead(batch, op, {});
+}
+
+Status AppendExpiringOp(std::string& batch, const BatchOp& op, std::uint64_t expires_at) {
+  char expiry[kExpirySize];
+  StoreFixed64(expiry, expires_at);
+  return AppendWithHead(batch, op, {expiry, sizeof expiry});
 }
 
 Status InsertBatchOp(std::string& batch, std::size_t at, const BatchOp& op) {

@@ -73,16 +73,22 @@ inline std::size_t BatchOpSizeMax(std::string_view key, std::string_view value) 
   return 1 + 5 + key.size() + 5 + value.size();
 }
 
-// Appends the encoding of `op` to `out`. It checks nothing, and does not update an operation count.
-inline void EncodeBatchOp(std::string& out, const BatchOp& op) {
+// Appends the encoding of `op` to `out`, with `head` before its value. It checks nothing, and does
+// not update an operation count.
+inline void EncodeBatchOp(std::string& out, const BatchOp& op, std::string_view head = {}) {
   out.push_back(static_cast<char>(op.kind));
   PutLengthPrefixed(out, op.key);
-  if (op.kind != Kind::kDelete) PutLengthPrefixed(out, op.value);
+  if (op.kind == Kind::kDelete) return;
+  PutVarint64(out, head.size() + op.value.size());
+  if (!head.empty()) out.append(head);
+  out.append(op.value);
 }
 
 // Appends `op` to `batch`. Returns kInvalidArgument and leaves `batch` unchanged if the operation
 // is invalid or would exceed a size limit.
 Status AppendBatchOp(std::string& batch, const BatchOp& op);
+// Works like AppendBatchOp for a kind with an expiry time, which it puts before `op.value`.
+Status AppendExpiringOp(std::string& batch, const BatchOp& op, std::uint64_t expires_at);
 // Works like AppendBatchOp, but inserts `op` at byte offset `at` of the batch. `at` must be the
 // start of an existing operation or the end of the batch.
 Status InsertBatchOp(std::string& batch, std::size_t at, const BatchOp& op);

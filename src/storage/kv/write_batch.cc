@@ -25,7 +25,7 @@ Status AppendExpiring(std::string& batch, const BatchOp& op, std::uint64_t end) 
                  fmt::format("value with expiry: expected at most {} bytes, found {}",
                              kMaxValueSize - kExpirySize, op.value.size()));
   }
-  return AppendBatchOp(batch, {op.kind, op.key, WithExpiry(end, op.value)});
+  return AppendExpiringOp(batch, op, end);
 }
 
 }  // namespace

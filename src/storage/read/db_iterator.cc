@@ -346,8 +346,11 @@ bool DbIterator::LeftEmptyRange() {
   const EmptyRanges& empty = EmptyRangesOf(context_, *state_);
   const bool forward = direction_ == Direction::kForward;
   std::string bound;
-  if (!empty.any() || !(forward ? empty.EndOf(done_key_.view(), snapshot_, bound)
-                                : empty.BeginBefore(done_key_.view(), snapshot_, bound))) {
+  if (dead_.Deleted() >= deleted_max_) {
+    has_given_up_ = true;
+    bound = forward ? upper_ : lower_;
+  } else if (!empty.any() || !(forward ? empty.EndOf(done_key_.view(), snapshot_, bound)
+                                       : empty.BeginBefore(done_key_.view(), snapshot_, bound))) {
     ask_after_ = std::min(2 * ask_after_, kAskEvery);
     ask_at_ = dead_.Deleted() + ask_after_;
     return false;

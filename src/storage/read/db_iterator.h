@@ -98,6 +98,16 @@ class DbIterator {
     if (source_ != nullptr) source_->SkipValues();
   }
 
+  // Makes the scan end early, as if at its bound, once it has passed about this many deleted
+  // entries. REQUIRES: the iterator has both bounds.
+  void GiveUpAfter(std::uint64_t deleted_entries) { deleted_max_ = deleted_entries; }
+  bool has_given_up() const { return has_given_up_; }
+  // Returns whether the current entry has no TTL and no mark, and is stored with its value.
+  bool is_plain_put() const {
+    return (direction_ == Direction::kReverse ? kind_ : TrailerKind(merge_.trailer())) ==
+           Kind::kPut;
+  }
+
   bool Valid() const { return valid_; }
   std::string_view key() const { return key_; }
   std::string_view value() const { return value_; }
@@ -178,7 +188,8 @@ class DbIterator {
   void SeekForward(std::string_view target);
   void FindForward(bool skip_key);
   // Returns true if done_key_ is in a key range that is known to hold only deleted keys
-  // (tree/empty_ranges.h). In that case, merge_ is moved past the range in the scan's direction.
+  // (tree/empty_ranges.h). In that case, merge_ is moved past the range in the scan's direction. A
+  // scan that gives up treats the rest of its bounds as such a range.
   bool LeftEmptyRange();
   // Counts a jump over an empty range, and makes the scan look for the next range soon.
   void NoteJump();
@@ -231,6 +242,8 @@ class DbIterator {
   // entries after the previous attempt.
   std::uint64_t ask_after_ = 8;
   std::uint64_t ask_at_ = 8;
+  std::uint64_t deleted_max_ = UINT64_MAX;  // see GiveUpAfter
+  bool has_given_up_ = false;
   std::uint64_t level0_runs_ = 0;  // the number of level 0 tables that this iterator reads
   std::uint64_t steps_ = 0;        // calls of Next and Prev since the last call of PayDebts
   std::uint64_t dead_paid_ = 0;    // the value of dead_.Droppable() at the last call of PayDebts

@@ -27,6 +27,10 @@ constexpr std::size_t kFewRuns = 4;
 // this many bytes, the group takes only one more Add or Append from each thread.
 constexpr std::size_t kUpdatedBytesMax = 16u << 20;
 
+// Zeros in the WAL save each sync a fixed cost, but they double the bytes that are written. That
+// does not pay for a larger commit group.
+constexpr std::size_t kPrewrittenGroupBytesMax = 64u << 10;
+
 constexpr std::uint64_t kNameCheckNanos = 100'000'000;
 
 // Adds to a counter that changes only under the commit lock. A separate load and store cost much
@@ -379,6 +383,7 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
   RETURN_IF_ERROR(background_.InstallTables(tables, seqno));
   last_seqno_ = sealed_seqno_ = seqno;
   durable_seqno_.store(seqno, std::memory_order_relaxed);
+  if (observer_ != nullptr) observer_->OnIngest(seqno);
   context_.snapshots.Publish(seqno);
   return OkStatus();
 }
@@ -494,7 +499,8 @@ Status WritePath::AppendToLog(Group& group) {
     }
     AddUnderCommitLock(context_.counters.wal_bytes, log->end_offset() - before);
     log_clean_ = group.sync;
-    if (group.sync && log->needs_prewrite()) background_.PrepareLog(tree_.active().log);
+    if (group.sync && group.bytes < kPrewrittenGroupBytesMax && log->needs_prewrite())
+      background_.PrepareLog(tree_.active().log);
   }
   last_seqno_ = next - 1;
   last_index_ = group.applied_index;
@@ -556,6 +562,9 @@ void WritePath::Publish(const Group& group, Status outcome) {
     applied_index_.store(group.applied_index, std::memory_order_release);
     if (watches_.any()) [[unlikely]]
       watches_.Show(group.writers, group.last_seqno - group.operations, group.last_seqno);
+    if (observer_ != nullptr) {
+      for (const LogEntry& entry : entries_) observer_->OnCommit(entry.batch, entry.first_seqno);
+    }
     context_.snapshots.Publish(group.last_seqno);
     if (context_.retained_logs.enabled()) [[unlikely]] {
       context_.retained_logs.NoteCommit(tree_.active().log.get(), group.operations,

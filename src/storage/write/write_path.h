@@ -52,6 +52,7 @@
 #include "background/health_tracker.h"
 #include "base/shared_atomic.h"
 #include "beachdb/result.h"
+#include "kv/commit_observer.h"
 #include "recovery/recovery.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
@@ -70,6 +71,9 @@ class WritePath {
   // log.
   WritePath(EngineContext& context, Executor& executor, LsmTree& tree, Background& background,
             LogFiles* logs, Recovered recovered);
+
+  // REQUIRES: no other thread writes.
+  void SetObserver(CommitObserver* observer) { observer_ = observer; }
 
   // Performs the writer's request (see WriterKind), and returns its result.
   // REQUIRES: the writer's batch is valid.
@@ -277,7 +281,8 @@ class WritePath {
   std::forward_list<std::string> shortened_;
   // When CheckLogName next checks that the WAL file still exists, in monotonic nanoseconds.
   std::uint64_t check_name_at_ = 0;
-  std::vector<LogEntry> entries_;  // a reused buffer for AppendToLog
+  std::vector<LogEntry> entries_;  // the batches that AppendToLog has accepted last
+  CommitObserver* observer_ = nullptr;
   // The WAL files of sealed memtables whose last records have not been synced yet.
   std::vector<std::shared_ptr<LogWriter>> unsynced_;
 

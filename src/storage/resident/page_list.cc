@@ -1,0 +1,155 @@
+#include "resident/page_list.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace beachdb {
+
+PagePosition::PagePosition(std::string_view in_part, std::string_view at, ScanOrder direction)
+    : part_prefix(in_part.substr(0, kPagedPartSize)),
+      key(at),
+      head(at[kPagedPartSize - 1] == part_prefix.back() ? KeyPrefix64(at.substr(kPagedPartSize))
+                                                        : UINT64_MAX),
+      is_forward(direction == ScanOrder::kForward) {}
+
+PageList::Entry::Entry(PageRef listed)
+    : page(std::move(listed)),
+      from_head(PagePosition(page->from()).head),
+      to_head(PagePosition(page->from(), page->to(), ScanOrder::kReverse).head),
+      part(PagePosition(page->from()).part()) {}
+
+std::size_t PageList::CountBefore(const PagePosition& position) const {
+  const auto after = std::ranges::partition_point(entries_, [&](const Entry& entry) {
+    if (entry.part != position.part()) return entry.part < position.part();
+    return entry.from_head != position.head ? entry.from_head < position.head
+                                            : position.IsAfter(entry.page->from());
+  });
+  return static_cast<std::size_t>(after - entries_.begin());
+}
+
+PageList::Entry* PageList::Find(const PagePosition& position) {
+  const std::size_t before = CountBefore(position);
+  if (before == 0) return nullptr;
+  Entry& entry = entries_[before - 1];
+  if (entry.part != position.part() || entry.to_head < position.head) return nullptr;
+  entry.page->Prefetch();
+  return entry.to_head > position.head || position.IsBefore(entry.page->to()) ? &entry : nullptr;
+}
+
+Page* PageList::Read(const PagePosition& position) {
+  Entry* const entry = Find(position);
+  if (entry == nullptr) return nullptr;
+  entry->was_read = true;
+  entry->unread_writes = 0;
+  return entry->page.get();
+}
+
+PageGap PageList::GapAt(const PageList* list, const PagePosition& position) {
+  PageGap gap{std::string(position.part_prefix), std::string(position.part_prefix)};
+  gap.to.back() = static_cast<char>(position.part() + 1);
+  if (list == nullptr) return gap;
+  const std::size_t next = list->CountBefore(position);
+  const std::vector<Entry>& entries = list->entries_;
+  if (next > 0 && entries[next - 1].part == position.part())
+    gap.from = entries[next - 1].page->to();
+  if (next < entries.size() && entries[next].part == position.part())
+    gap.to = entries[next].page->from();
+  return gap;
+}
+
+void PageList::Add(PageRef page) {
+  while (is_full()) {
+    if (!Evict(own_hand_)) own_hand_ = 0;
+  }
+  const std::size_t i = CountBefore(PagePosition(page->from(), page->to(), ScanOrder::kReverse));
+  if (i > 0 && entries_[i - 1].page->to() > page->from()) return;
+  entries_.emplace(entries_.begin() + static_cast<std::ptrdiff_t>(i), std::move(page));
+  JoinWithNeighbors(i);
+}
+
+void PageList::Erase(std::size_t i) {
+  entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(i));
+  if (entries_.capacity() > 4 * entries_.size()) entries_.shrink_to_fit();
+}
+
+void PageList::Apply(const BatchOp& op, std::uint64_t seqno) {
+  // Loading a page again costs less than this many writes to it.
+  constexpr std::uint16_t kUnreadWritesMax = 2 * Page::kRecordsMax;
+  constexpr std::size_t kSparseRecords = 16;
+  Entry* const entry = Find(PagePosition(op.key));
+  if (entry == nullptr) return;
+  const auto i = static_cast<std::size_t>(entry - entries_.data());
+  const bool is_plain = op.kind == Kind::kDelete || op.kind == Kind::kPut;
+  if (!is_plain || !Page::Fits({op.key, op.value}) || ++entry->unread_writes > kUnreadWritesMax)
+    return Erase(i);
+  PageRef& page = entry->page;
+  if (page->is_shared()) {
+    std::vector<PageRecord> records;
+    page->AppendTo(records);
+    page = Page::New(memory_, page->from(), page->to(), records, page->valid_from());
+  }
+  if (op.kind == Kind::kDelete) {
+    page->Delete(op.key, seqno);
+    if (page->size() < kSparseRecords) JoinWithNeighbors(i);
+    return;
+  }
+  page->Put({op.key, op.value}, seqno);
+  if (page->size() == Page::kRecordsMax || page->record_bytes() > Page::kBytesMax)
+    is_full() ? Erase(i) : Split(i);
+}
+
+void PageList::Split(std::size_t i) {
+  const Page& page = *entries_[i].page;
+  std::vector<PageRecord> records;
+  page.AppendTo(records);
+  const std::size_t half = records.size() / 2;
+  const std::string_view middle = records[half].key;
+  Entry lower(
+      Page::New(memory_, page.from(), middle, std::span(records).first(half), page.valid_from()));
+  Entry upper(
+      Page::New(memory_, middle, page.to(), std::span(records).subspan(half), page.valid_from()));
+  lower.unread_writes = upper.unread_writes = entries_[i].unread_writes;
+  entries_.insert(entries_.begin() + static_cast<std::ptrdiff_t>(i), std::move(lower));
+  entries_[i + 1] = std::move(upper);
+}
+
+void PageList::JoinWithNeighbors(std::size_t i) {
+  if (i + 1 < entries_.size()) JoinWithNext(i);
+  if (i > 0) JoinWithNext(i - 1);
+}
+
+void PageList::JoinWithNext(std::size_t i) {
+  if (entries_[i].part != entries_[i + 1].part || entries_[i].to_head != entries_[i + 1].from_head)
+    return;
+  const Page& lower = *entries_[i].page;
+  const Page& upper = *entries_[i + 1].page;
+  const bool is_small = lower.size() + upper.size() <= Page::kNewRecordsMax &&
+                        lower.record_bytes() + upper.record_bytes() <= Page::kBytesMax / 2;
+  if (!(is_small || lower.size() == 0 || upper.size() == 0) || lower.to() != upper.from()) return;
+  std::vector<PageRecord> records;
+  lower.AppendTo(records);
+  upper.AppendTo(records);
+  entries_[i] = Entry(Page::New(memory_, lower.from(), upper.to(), records,
+                                std::max(lower.valid_from(), upper.valid_from())));
+  Erase(i + 1);
+}
+
+void PageList::Drop(std::string_view from, std::string_view to) {
+  const auto first = std::ranges::partition_point(
+      entries_, [from](const Entry& entry) { return entry.page->to() <= from; });
+  const auto end = std::partition_point(
+      first, entries_.end(), [to](const Entry& entry) { return entry.page->from() < to; });
+  entries_.erase(first, end);
+}
+
+bool PageList::Evict(std::size_t& hand) {
+  for (; hand < entries_.size(); ++hand) {
+    if (std::exchange(entries_[hand].was_read, false)) continue;
+    Erase(hand);
+    return true;
+  }
+  return false;
+}
+
+}  // namespace beachdb
