@@ -38,7 +38,9 @@ constexpr std::size_t kShortStringMax = 256;
 
 // The Store functions write at `at`, and return the end of what they have written.
 char* StoreLine(char* at, std::string_view text) {
-  CopyBytes(at, text);
+  constexpr std::size_t kInlineCopyMax = 32;
+  text.size() <= kInlineCopyMax ? CopyBytes(at, text)
+                                : static_cast<void>(text.copy(at, text.size()));
   at += text.size();
   *at++ = '\r';
   *at++ = '\n';
@@ -71,14 +73,9 @@ std::string_view ErrorWord(std::string_view message) {
   return {};
 }
 
-void Reply::Begin() {
-  frame_ = out_.size();
-  if (dialect_ == Dialect::kNative) out_.append(kFrameHeaderSize, '\0');
-}
+void Reply::BeginFrame() { out_.append(kFrameHeaderSize, '\0'); }
 
-void Reply::End(std::uint32_t id) {
-  if (dialect_ == Dialect::kNative) SealFrame(out_, frame_, {id});
-}
+void Reply::EndFrame(std::uint32_t id) { SealFrame(out_, frame_, {id}); }
 
 Reply& Reply::Raw(std::string_view written) {
   out_ += written;
@@ -109,14 +106,10 @@ Reply& Reply::Integer(std::int64_t number) {
   return *this;
 }
 
-bool Reply::Reserve(std::size_t bytes) {
+bool Reply::Grow(std::size_t bytes) {
   overflowed_ = overflowed_ || out_.size() + bytes > end_max_;
   if (overflowed_) return false;
-  // Reserve a few extra bytes for the value's header and line ending. Otherwise appending the line
-  // ending after a large string could double the buffer's capacity.
-  constexpr std::size_t kFraming = 64;
   const std::size_t needed = out_.size() + bytes + kFraming;
-  if (needed <= out_.capacity()) return true;
   const std::size_t capacity = std::max(needed, 2 * out_.capacity());
   overflowed_ = memory_ != nullptr && !memory_->Allows(out_.size() + bytes - frame_, capacity);
   if (!overflowed_) out_.reserve(capacity);

@@ -59,8 +59,13 @@ class Reply {
 
   // Call Begin before and End after each complete reply. In the native protocol they write the
   // frame header. In the other dialects they write nothing.
-  void Begin();
-  void End(std::uint32_t id);
+  void Begin() {
+    frame_ = out_.size();
+    if (dialect_ == Dialect::kNative) BeginFrame();
+  }
+  void End(std::uint32_t id) {
+    if (dialect_ == Dialect::kNative) EndFrame(id);
+  }
 
   Reply& Ok() { return Word("OK"); }
   // Writes a simple string. It is not escaped, so it must never contain data from a client.
@@ -105,10 +110,20 @@ class Reply {
   bool overflowed() const { return overflowed_ || out_.size() > end_max_; }
 
  private:
+  // Reserve adds these bytes for the value's header and line ending. Otherwise appending the line
+  // ending after a large string could double the buffer's capacity.
+  static constexpr std::size_t kFraming = 64;
+
   bool native() const { return !IsResp(dialect_); }
   // Grows the buffer for a string of `bytes` bytes. Returns false if the reply would exceed its
   // size or memory limit.
-  bool Reserve(std::size_t bytes);
+  bool Reserve(std::size_t bytes) {
+    const std::size_t end = out_.size() + bytes;
+    return (!overflowed_ && end <= end_max_ && end + kFraming <= out_.capacity()) || Grow(bytes);
+  }
+  bool Grow(std::size_t bytes);
+  void BeginFrame();
+  void EndFrame(std::uint32_t id);
   Reply& Head(char sign, Tag tag, std::size_t count);
   Reply& NumberLine(char sign, std::int64_t number);
 

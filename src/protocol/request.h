@@ -12,6 +12,12 @@ namespace beachdb::protocol {
 using Arguments = std::span<const std::string_view>;
 
 struct Request {
+  // Resets all fields other than `args`.
+  void ResetOptions() {
+    id = deadline_ms = 0;
+    buffered = unordered = too_large = false;
+  }
+
   // The command's name, followed by its arguments. The vector is empty if the client sent an empty
   // line, which gets no reply.
   std::vector<std::string_view> args;

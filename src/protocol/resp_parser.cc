@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/coding.h"
 #include "base/strings.h"
 #include "protocol/words.h"
 #include "text/encodings.h"
@@ -52,6 +53,38 @@ bool TakeWord(std::string_view& line, std::string& out) {
   return quote == 0;
 }
 
+bool IsLineEnd(const char* at) { return LoadFixed16(at) == ('\r' | '\n' << 8); }
+
+// Parses the argument at offset `at` in one pass, and advances `at`. Returns false, and changes
+// nothing, unless the argument has 1 to 9999 bytes and has arrived completely.
+inline bool TakeShortArgument(std::string_view in, std::size_t& at, std::string_view& arg) {
+  constexpr std::size_t kDigitsMax = 4;
+  if (in.size() < at + kDigitsMax + 3 || in[at] != '$') return false;
+  const auto digit = [in](std::size_t i) { return static_cast<unsigned char>(in[i] - '0'); };
+  std::size_t size = digit(at + 1), end = at + 2;
+  if (size == 0 || size > 9) return false;
+  for (; digit(end) <= 9 && end <= at + kDigitsMax; ++end) size = 10 * size + digit(end);
+  const std::size_t begin = end + 2;
+  if (!IsLineEnd(&in[end]) || in.size() < begin + size + 2 || !IsLineEnd(&in[begin + size]))
+    return false;
+  arg = {&in[begin], size};
+  at = begin + size + 2;
+  return true;
+}
+
+// Nearly all requests are complete, and have fewer than ten short arguments. Returns the size of
+// such a request, and 0 for any other.
+inline std::size_t ParseShortRequest(std::string_view in, Request& request) {
+  std::size_t at = 4;
+  if (in.size() < at || in[0] != '*' || in[1] < '1' || in[1] > '9' || !IsLineEnd(&in[2])) return 0;
+  request.args.resize(static_cast<std::size_t>(in[1] - '0'));
+  for (std::string_view& arg : request.args) {
+    if (!TakeShortArgument(in, at, arg)) return 0;
+  }
+  request.ResetOptions();
+  return at;
+}
+
 }  // namespace
 
 std::optional<std::vector<std::string>> SplitQuotedWords(std::string_view line) {
@@ -72,35 +105,24 @@ std::optional<std::string_view> RespParser::Line(std::string_view in, std::size_
   return line;
 }
 
-bool RespParser::TakeShortArgument(std::string_view in) {
-  constexpr std::size_t kDigitsMax = 4;
-  if (in.size() < at_ + kDigitsMax + 3 || in[at_] != '$' || in[at_ + 1] == '0') return false;
-  const char* next = &in[at_ + 1];
-  std::size_t size = 0;
-  for (std::size_t i = 0; i < kDigitsMax && *next >= '0' && *next <= '9'; ++i)
-    size = 10 * size + (*next++ - '0');
-  const std::size_t begin = next + 2 - in.data();
-  if (size == 0 || next[0] != '\r' || next[1] != '\n' || in.size() < begin + size + 2) return false;
-  if (in[begin + size] != '\r' || in[begin + size + 1] != '\n') return false;
-  pieces_.push_back({begin, size});
-  at_ = begin + size + 2;
-  --missing_;
-  return true;
-}
-
 Result<std::size_t> RespParser::Parse(std::string_view in, std::size_t bytes_max,
                                       Request& request) {
-  if (at_ == 0 && in.size() >= 4 && in[0] == '*' && in[1] >= '1' && in[1] <= '9' && in[2] == '\r' &&
-      in[3] == '\n') {
-    // Nearly all requests have fewer than ten arguments, which needs no general parsing.
-    at_ = 4;
-    missing_ = in[1] - '0';
-  } else if (in.starts_with("\x16\x03")) {
-    return ProtocolError("this port does not use TLS");
+  if (at_ == 0) {
+    if (const std::size_t size = ParseShortRequest(in.substr(0, bytes_max), request)) return size;
   }
+  return ParseInSteps(in, bytes_max, request);
+}
+
+Result<std::size_t> RespParser::ParseInSteps(std::string_view in, std::size_t bytes_max,
+                                             Request& request) {
+  if (in.starts_with("\x16\x03")) return ProtocolError("this port does not use TLS");
   const std::string_view allowed = in.substr(0, bytes_max);
   while (at_ == 0 || missing_ > 0) {
-    if (at_ > 0 && TakeShortArgument(allowed)) continue;
+    if (std::string_view arg; at_ > 0 && TakeShortArgument(allowed, at_, arg)) {
+      pieces_.push_back({static_cast<std::size_t>(arg.data() - in.data()), arg.size()});
+      --missing_;
+      continue;
+    }
     std::size_t next = 0;
     const std::optional<std::string_view> line = Line(in, next);
     const bool is_inline = at_ == 0 && !in.starts_with('*');
@@ -159,7 +181,7 @@ Result<std::size_t> RespParser::ParseInline(std::string_view line, Request& requ
 }
 
 std::size_t RespParser::Finish(std::string_view bytes, Request& request) {
-  request = {std::move(request.args)};
+  request.ResetOptions();
   request.args.clear();
   for (const Piece& piece : pieces_)
     request.args.emplace_back(bytes.data() + piece.offset, piece.size);

@@ -44,10 +44,9 @@ class RespParser {
   // Returns the line that starts at at_, without its line ending, and sets `next` to the offset
   // after it. Returns nullopt if the line is incomplete.
   std::optional<std::string_view> Line(std::string_view in, std::size_t& next) const;
-  // The fast path for the common case. If the next argument has 1 to 9999 bytes and has arrived
-  // completely, parses it in one pass and returns true. Otherwise it changes nothing and returns
-  // false.
-  bool TakeShortArgument(std::string_view in);
+  // Works like Parse for any request, and continues from at_.
+  [[gnu::noinline]] Result<std::size_t> ParseInSteps(std::string_view in, std::size_t bytes_max,
+                                                     Request& request);
   Result<std::size_t> ParseInline(std::string_view line, Request& request);
   std::size_t Finish(std::string_view bytes, Request& request);
 

@@ -16,8 +16,6 @@ namespace {
 // which has 4,933 digits.
 constexpr std::size_t kFloatTextMax = 5120;
 
-char LowerOf(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
-
 // Consumes one literal byte of the pattern, which may be escaped with a backslash, and returns it.
 unsigned char TakeLiteral(std::string_view& pattern) {
   if (pattern.size() > 1 && pattern.front() == '\\') pattern.remove_prefix(1);
@@ -74,11 +72,6 @@ std::string FormatFloat(long double number) {
   text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();
   return text == "-0" ? "0" : text;
-}
-
-bool Is(std::string_view word, std::string_view lower) {
-  return std::equal(word.begin(), word.end(), lower.begin(), lower.end(),
-                    [](char a, char b) { return LowerOf(a) == b; });
 }
 
 std::string Lower(std::string_view word) {

@@ -2,6 +2,7 @@
 // Redis.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,8 +18,17 @@ std::optional<long double> ParseFloat(std::string_view text);
 // Formats a number with at most 17 decimal places and without an exponent.
 std::string FormatFloat(long double number);
 
+inline char LowerOf(char c) {
+  return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
+}
 // Returns whether `word` equals the lower-case string `lower`, ignoring ASCII case.
-bool Is(std::string_view word, std::string_view lower);
+inline bool Is(std::string_view word, std::string_view lower) {
+  if (word.size() != lower.size()) return false;
+  for (std::size_t i = 0; i < word.size(); ++i) {
+    if (LowerOf(word[i]) != lower[i]) return false;
+  }
+  return true;
+}
 std::string Lower(std::string_view word);
 
 // Returns whether `text` matches a glob pattern, which may use *, ?, [a-z], [^a] and backslash
