@@ -210,12 +210,12 @@ std::size_t Connection::Window() {
                                  Budget::kSmall, service_.settings.connection_window);
 }
 
-Connection::Wants Connection::Serve() {
-  const Wants wants = ServeRequests();
+Connection::Wants Connection::Serve(ReadBatch* batch) {
+  const Wants wants = ServeRequests(batch);
   return wants == Wants::kNothing && !gone() && dispatcher_.polls() ? Wants::kBarrier : wants;
 }
 
-Connection::Wants Connection::ServeRequests() {
+Connection::Wants Connection::ServeRequests(ReadBatch* batch) {
   if (const Status trusted = stream_->CheckPeer(); !trusted.ok() && !gone()) {
     service_.logger.Info("dropping " + stream_->peer() +
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
@@ -235,7 +235,7 @@ Connection::Wants Connection::ServeRequests() {
     if (phase_ == Phase::kOpen) ContinueRdb();
     return Wants::kNothing;
   }
-  return BeginRuns() && invalidate() ? Wants::kNothing : Wants::kAnotherIteration;
+  return BeginRuns(batch) && invalidate() ? Wants::kNothing : Wants::kAnotherIteration;
 }
 
 bool Connection::ContinueRuns() {
@@ -248,7 +248,7 @@ bool Connection::ContinueRuns() {
   return false;
 }
 
-bool Connection::BeginRuns() {
+bool Connection::BeginRuns(ReadBatch* batch) {
   for (int pipelines = 0; phase_ == Phase::kOpen && !rdb_; ++pipelines) {
     if (dispatcher_.has_ordered_run() || dispatcher_.runs() >= kUnorderedRunsMax) break;
     if (awaits_other_nodes()) break;
@@ -272,10 +272,27 @@ bool Connection::BeginRuns() {
       pipeline_->next = pipeline_->commands().size();
       continue;
     }
+    if (batch != nullptr && dispatcher_.MayReadAtOnce(*pipeline_)) {
+      batch->Add(*this, *pipeline_);
+      break;
+    }
     if (pipeline_->route == Route::kSession) ForgetMessageGaps();
     AfterRun(dispatcher_.Begin(std::move(pipeline_)));
   }
   return true;
+}
+
+bool Connection::RunRead(service::Evaluator& evaluator, std::size_t planned, std::uint64_t& now) {
+  dispatcher_.ReadAtOnce(evaluator, *pipeline_, planned, now);
+  now = pipeline_->timing.run;
+  if (pipeline_->done() && needs_input_ && !input_ended_ && !session_.closing &&
+      unsent() <= Budget::kSmall) {
+    pipeline_->Clear();
+    return true;
+  }
+  pipeline_->Account();
+  Account();
+  return false;
 }
 
 void Connection::OnComplete(const service::PipelineRef& pipeline) {

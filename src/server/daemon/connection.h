@@ -29,6 +29,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/read_batch.h"
 #include "daemon/receipts/open_receipts.h"
 #include "daemon/receipts/unsent_pops.h"
 #include "net/network.h"
@@ -110,8 +111,12 @@ class Connection {
   enum class Wants : std::uint8_t { kNothing, kAnotherIteration, kBarrier };
   // Runs a limited number of the connection's pipelines, or adds them to LoopState::outgoing if
   // they need a worker thread. The result says whether the connection needs another event loop
-  // iteration, is waiting for a read barrier, or needs nothing.
-  Wants Serve();
+  // iteration, is waiting for a read barrier, or needs nothing. Unless `batch` is null, a pipeline
+  // of reads may be left to it.
+  Wants Serve(ReadBatch* batch);
+  // Runs the pipeline that was left to the batch, and advances `now` to its end. Returns false if
+  // the connection must be served again.
+  bool RunRead(service::Evaluator& evaluator, std::size_t planned, std::uint64_t& now);
   // Sends queued replies, and tells the poller which events to wait for. Returns true if the
   // connection was paused by backpressure and can now be served again.
   bool Flush(net::Poller& poller);
@@ -145,11 +150,11 @@ class Connection {
  private:
   enum class Phase : std::uint8_t { kOpen, kClosing, kLingering, kGone };
 
-  Wants ServeRequests();
+  Wants ServeRequests(ReadBatch* batch);
   // These two functions continue or begin a limited number of runs. They return false if more are
   // possible at once.
   bool ContinueRuns();
-  bool BeginRuns();
+  bool BeginRuns(ReadBatch* batch);
   // Takes back the pipeline of a finished run, unless `finished` is null.
   void AfterRun(service::PipelineRef finished);
   // Parses buffered requests into pipeline_. Returns false if there is no request to run.

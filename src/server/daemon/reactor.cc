@@ -272,11 +272,14 @@ void Reactor::Serve() {
   const net::PoolWakes together;
   for_next_iteration_.clear();
   has_work_ = false;
-  for (Connection* connection : scheduled_) {
-    const Connection::Wants wants = connection->Serve();
-    if (wants != Connection::Wants::kNothing) for_next_iteration_.push_back(connection->id());
+  const auto serve = [this](Connection& connection, ReadBatch* batch) {
+    const Connection::Wants wants = connection.Serve(batch);
+    if (wants != Connection::Wants::kNothing) for_next_iteration_.push_back(connection.id());
     has_work_ = has_work_ || wants == Connection::Wants::kAnotherIteration;
-  }
+  };
+  ReadBatch* const batch = loop_.MayReadAtOnce(service_) ? &reads_ : nullptr;
+  for (Connection* connection : scheduled_) serve(*connection, batch);
+  for (Connection* connection : reads_.Run(service_, loop_)) serve(*connection, nullptr);
   // A cluster batches the writes that arrive while earlier ones are replicated.
   if (service_.cluster == nullptr) gathering_.HoldOrRelease(loop_, scheduled_.size());
   if (!loop_.confirmer.idle() && !gathering_.holds_writes()) loop_.confirmer.Send();

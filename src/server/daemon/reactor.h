@@ -2,8 +2,8 @@
 //
 //   1. Wait for a socket, for work from another thread, or for the next deadline.
 //   2. Read once from each socket that is ready.
-//   3. Answer the reads whose data is in memory, and submit the other requests to worker threads.
-//      Durable writes may be held back briefly first (see gathering.h).
+//   3. Answer the reads whose data is in memory (see read_batch.h), and submit the other requests
+//      to worker threads. Durable writes may be held back briefly first (see gathering.h).
 //   4. Send the replies of each connection that has any.
 //
 // The reactor's own thread calls Run. Any thread may call the other public methods.
@@ -22,6 +22,7 @@
 #include "base/mutex.h"
 #include "daemon/connection.h"
 #include "daemon/gathering.h"
+#include "daemon/read_batch.h"
 #include "net/network.h"
 
 namespace beachdb::server {
@@ -127,6 +128,7 @@ class Reactor {
   Gathering gathering_{service_.settings};
   std::unordered_map<std::uint64_t, Connection> connections_;
   std::vector<Connection*> scheduled_;
+  ReadBatch reads_;
   std::vector<std::uint64_t> for_next_iteration_;
   // True if a connection in for_next_iteration_ can run without waiting for a read barrier.
   bool has_work_ = false;

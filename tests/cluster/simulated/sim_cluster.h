@@ -188,7 +188,8 @@ class SimCluster {
   SimWorld world;
   SimLan lan{world};
   SimLan::Host& clients = lan.AddHost(world.clock());
-  service::Settings settings;       // the initial settings of the nodes that are added from now on
+  // The initial settings of the nodes that are added from now on.
+  service::Settings settings{.audits_pages = true};
   Clock* ttl_clock = nullptr;       // see ServerContext
   std::uint64_t idle_until_ms = 0;  // see AwaitEndOfIdlePeriod
   EventCounts hazards;              // see Service::NoteHazard

@@ -62,7 +62,7 @@ SIM_TEST(KeyCountsTest, TheCallsOfDbSizeThatArriveDuringAScanShareTheNextOne) {
   clients.reserve(20);
   for (int i = 0; i < 20; ++i) clients.emplace_back(Connect()).Send("DBSIZE");
   Pass(50);
-  shared.Finish(*earlier, 0);
+  shared.Finish(*earlier, 0, {});
   for (RespClient& client : clients) EXPECT_EQ(client.Read(), "40000");
   EXPECT_EQ(shared.NextNumber(), earlier->number + 2);
 }
@@ -75,14 +75,30 @@ SIM_TEST(KeyCountsTest, DbSizeTakesNoResultOfAnEarlierOrAbandonedScan) {
   client.Send("DBSIZE");
   Pass(50);
   EXPECT_FALSE(client.HasReply());
-  shared.Finish(*earlier, 0);
+  shared.Finish(*earlier, 0, {});
   EXPECT_EQ(client.Read(), "1");
 
+  EXPECT_EQ(client.Ask("SET b 1"), "OK");
   earlier = shared.Decide(shared.NextNumber(), 0).own_scan;
   client.Send("DBSIZE");
   Pass(50);
   earlier.reset();
-  EXPECT_EQ(client.Read(), "1");
+  EXPECT_EQ(client.Read(), "2");
+}
+
+SIM_TEST(KeyCountsTest, ACountIsRepeatedOnlyAfterAWriteOrAnExpiry) {
+  Ask("SET a 1\nSET b 1 PX 3000\nHSET c f 1\nHPEXPIRE c 6000 FIELDS 1 f");
+  service::SharedKeyCount& shared = shard().latest_counts[0];
+  EXPECT_EQ(Ask("DBSIZE"), "3");
+  const std::uint64_t scans = shared.NextNumber();
+  EXPECT_EQ(Ask("DBSIZE\nDBSIZE"), "3, 3");
+  EXPECT_EQ(shared.NextNumber(), scans);
+  EXPECT_THAT(Ask("INFO keyspace"), HasSubstr("keys=3,expires=1"));
+  Pass(3100);
+  EXPECT_EQ(Ask("DBSIZE"), "2");
+  EXPECT_THAT(Ask("INFO keyspace"), HasSubstr("keys=2,expires=0"));
+  Pass(3000);
+  EXPECT_EQ(Ask("DBSIZE\nDEL a\nDBSIZE"), "1, 1, 0");
 }
 
 SIM_TEST(KeyCountsTest, RandomKeyFavoursNoRarePrefix) {

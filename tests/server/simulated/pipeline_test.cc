@@ -2,6 +2,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "service/evaluator.h"
 #include "tests/server/simulated/scenario.h"
@@ -38,6 +39,34 @@ SIM_TEST(PipelineTest, ReceivedWritesRunInOrderWhetherASendOrAReadFindsTheClient
         EXPECT_EQ(service().memory.used(), 0u);
         EXPECT_EQ(Ask("GET log"), "\"123456\"");
       }
+    }
+  }
+}
+
+// The requests arrive in one event loop iteration, and so share their batches of lookups.
+SIM_TEST(PipelineTest, TheReadsOfManyConnectionsGetTheirOwnRepliesFromOneBatch) {
+  settings.inline_elements = 0;
+  Ask("SET cold c\nBEACH.FLUSH");
+  Restart(*this);
+  Ask("MSET a 1 b 2\nHSET hash f 3\nSETRANGE chunks 5000 x");
+  const std::pair<const char*, const char*> kReads[] = {
+      {"GET a", R"("1")"},
+      {"MGET b a none a b", R"(["2" "1" nil "1" "2"])"},
+      {"GET cold", R"("c")"},
+      {"GETRANGE chunks -1 -1", R"("x")"},
+      {"EXISTS a b a b a b a b a b a b a b a b a none", "17"},
+      {"PING", "PONG"},
+      {"HGET hash f", R"("3")"}};
+  std::vector<RespClient> clients;
+  clients.reserve(40);
+  while (clients.size() < 40) clients.emplace_back(Connect()).Ask("PING");
+  for (std::size_t shift = 0; shift < std::size(kReads); ++shift) {
+    const auto read_of = [&](std::size_t i) { return kReads[(i + shift) % std::size(kReads)]; };
+    for (std::size_t i = 0; i < clients.size(); ++i)
+      clients[i].Send(read_of(i).first + std::string(i % 3 == 0 ? "\nSET a 1" : ""));
+    for (std::size_t i = 0; i < clients.size(); ++i) {
+      EXPECT_EQ(clients[i].Read(), read_of(i).second) << read_of(i).first;
+      if (i % 3 == 0) EXPECT_EQ(clients[i].Read(), "OK");
     }
   }
 }

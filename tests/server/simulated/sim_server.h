@@ -123,7 +123,8 @@ struct SimServer {
   SimWorld world;
   SimNetwork network{world};
   ScriptedLog log{world, server};
-  service::Settings settings{.dir = "/db", .bind = "sim", .memory = 8u << 20, .read_threads = 2};
+  service::Settings settings{
+      .dir = "/db", .bind = "sim", .memory = 8u << 20, .read_threads = 2, .audits_pages = true};
   server::Access access;
   std::string logged;
   std::uint64_t next_log_line_ms = 0;  // The thread that logs next stalls for this time.

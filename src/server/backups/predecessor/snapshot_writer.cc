@@ -85,14 +85,14 @@ Result<bool> SnapshotWriter::Get(std::string_view key, std::string& value) {
 Status SnapshotWriter::Scan(std::string_view from, std::string_view to, ScanOrder order,
                             const types::RecordVisitor& visit) {
   if (from >= to) return OkStatus();
-  service::MergedScan scan(db_->NewIterator({.lower = from, .upper = to}), &*bodies_, from, to,
-                           order);
+  service::StoredScan stored(*db_, {from, to, order});
+  service::MergedScan scan(stored, *bodies_, from, to);
   while (scan.Next()) {
     if (!scan.exists()) continue;
     ASSIGN_OR_RETURN(const bool wants_more, visit(scan.record()));
     if (!wants_more) break;
   }
-  return scan.status();
+  return stored.status();
 }
 
 Status SnapshotWriter::Write(service::Change change) {

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/coding.h"
+#include "types/small_bytes.h"
 
 namespace beachdb::types {
 
@@ -54,6 +55,23 @@ inline std::string BigEndian(std::uint64_t number) {
 inline std::uint64_t ReadBigEndian(std::string_view bytes) {
   return __builtin_bswap64(LoadFixed64(bytes.data()));
 }
+
+// The key of one record of a body, for the paths on which an allocation matters.
+class PartKey : public SmallBytes<96> {
+ public:
+  PartKey(std::uint64_t id, Part part) {
+    Append(kBodyPrefix);
+    AppendNumber(id).Append(static_cast<char>(part));
+  }
+  PartKey(std::uint64_t id, Part part, std::string_view rest) : PartKey(id, part) { Append(rest); }
+
+  PartKey& AppendNumber(std::uint64_t number) {
+    char bytes[sizeof number];
+    StoreFixed64(bytes, __builtin_bswap64(number));
+    Append({bytes, sizeof bytes});
+    return *this;
+  }
+};
 
 inline std::string KeyWithId(std::string_view prefix, std::uint64_t id) {
   constexpr std::size_t kUsualKeySize = 63;

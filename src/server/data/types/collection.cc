@@ -10,10 +10,15 @@
 namespace beachdb::types {
 
 Result<Collection> Collection::Open(Records& records, const Record& stored) {
-  Collection collection(records, stored.key, Type::kHash);
-  ASSIGN_OR_RETURN(collection.metadata, DecodeMetadata(stored.value));
-  collection.expires_at_ms = stored.expires_at_ms;
-  collection.is_stored_ = true;
+  Result<Collection> collection = Collection(records, stored.key, Type::kHash);
+  collection->expires_at_ms = stored.expires_at_ms;
+  collection->is_stored_ = true;
+  std::string_view bytes = stored.value;
+  if (const Status decoded = DecodeMetadataHeaderInto(bytes, collection->metadata); !decoded.ok()) {
+    collection = decoded.error();
+  } else if (!bytes.empty()) {
+    collection->metadata.payload.append(bytes);
+  }
   return collection;
 }
 
@@ -52,7 +57,10 @@ Status Collection::Put(std::string_view key, std::string_view value) {
 Status Collection::Save() {
   if (metadata.count == 0 && metadata.type != Type::kStream) return Remove();
   is_stored_ = true;
-  return records_->Put({name_, EncodeMetadata(metadata), expires_at_ms, /*is_metadata=*/true});
+  char header[kMetadataHeaderSizeMax];
+  SmallBytes<kMetadataHeaderSizeMax + InlineLimits().bytes> encoded;
+  encoded.Append({header, StoreMetadataHeader(header, metadata)}).Append(metadata.payload);
+  return records_->Put({name_, encoded, expires_at_ms, /*is_metadata=*/true});
 }
 
 Status DeleteWholeBody(Records& records, std::uint64_t id) {

@@ -74,17 +74,24 @@ Result<MemberKeyParts> SplitMemberKey(const Collection& collection, std::string_
   return MemberKeyParts{ReadBigEndian(rest), rest.substr(sizeof(std::uint64_t))};
 }
 
-std::string KeyOfHash(const Collection& collection, std::uint32_t generation, std::uint64_t hash) {
-  std::string key = collection.KeyOf(Part::kMembers);
-  if (collection.metadata.type == Type::kSet) PutVarint32(key, generation);
-  AppendBigEndian(key, hash);
+// Returns the start of the keys of a generation, which only a set has.
+PartKey KeyOfGeneration(const Collection& collection, std::uint32_t generation) {
+  PartKey key(collection.metadata.id, Part::kMembers);
+  char varint[5];
+  if (collection.metadata.type == Type::kSet)
+    key.Append({varint, StoreVarint32(varint, generation)});
   return key;
 }
 
-std::string JoinMemberKey(const Collection& collection, std::uint64_t hash, std::string_view name) {
-  std::string key = KeyOfHash(collection, Generations::Of(collection.metadata).OfHash(hash), hash);
-  key += name;
+PartKey KeyOfHash(const Collection& collection, std::uint32_t generation, std::uint64_t hash,
+                  std::string_view name = {}) {
+  PartKey key = KeyOfGeneration(collection, generation);
+  key.AppendNumber(hash).Append(name);
   return key;
+}
+
+PartKey JoinMemberKey(const Collection& collection, std::uint64_t hash, std::string_view name) {
+  return KeyOfHash(collection, Generations::Of(collection.metadata).OfHash(hash), hash, name);
 }
 
 // Visits the members of one generation with hashes in [first, last]. Returns false if the visitor
@@ -92,12 +99,15 @@ std::string JoinMemberKey(const Collection& collection, std::uint64_t hash, std:
 Result<bool> VisitGeneration(const Collection& collection, std::uint32_t generation,
                              std::uint64_t first, std::uint64_t last, const HashedVisitor& visit,
                              ScanOrder order = ScanOrder::kForward) {
-  const std::string from = KeyOfHash(collection, generation, first);
+  const PartKey from = KeyOfHash(collection, generation, first);
   const std::size_t hash_offset = from.size() - sizeof first;
-  std::string to = KeyOfHash(collection, generation, last + 1);
+  const PartKey next_hash = KeyOfHash(collection, generation, last + 1);
+  std::string_view to = next_hash;
+  std::string end_of_generation;
   if (last == UINT64_MAX) {
-    to.resize(hash_offset);
-    ++to.back();
+    end_of_generation = to.substr(0, hash_offset);
+    ++end_of_generation.back();
+    to = end_of_generation;
   }
   bool wants_more = true;
   RETURN_IF_ERROR(
@@ -186,9 +196,8 @@ Status MoveMembers(Collection& collection, Generations& generations, std::uint64
                   }));
   for (const auto& [hash, name] : members) {
     RETURN_IF_ERROR(
-        collection.records().Delete(KeyOfHash(collection, generations.current, hash).append(name)));
-    RETURN_IF_ERROR(
-        collection.Put(KeyOfHash(collection, generations.current + 1, hash).append(name), {}));
+        collection.records().Delete(KeyOfHash(collection, generations.current, hash, name)));
+    RETURN_IF_ERROR(collection.Put(KeyOfHash(collection, generations.current + 1, hash, name), {}));
   }
   generations.boundary = boundary;
   if (boundary == 0) ++generations.current;
@@ -197,13 +206,13 @@ Status MoveMembers(Collection& collection, Generations& generations, std::uint64
 
 }  // namespace
 
-std::string MemberKey(const Collection& collection, std::string_view name) {
+PartKey MemberKey(const Collection& collection, std::string_view name) {
   if (IsLongName(collection, name))
     return MemberKeyOfDigest(collection, DigestOfName(collection, name));
   return JoinMemberKey(collection, HashOfMember(collection, name), name);
 }
 
-std::string MemberKeyOfDigest(const Collection& collection, std::string_view digest) {
+PartKey MemberKeyOfDigest(const Collection& collection, std::string_view digest) {
   return JoinMemberKey(collection, HashOfDigest(collection, digest), digest);
 }
 
@@ -223,7 +232,7 @@ Result<bool> GetMember(const Collection& collection, std::string_view name, std:
 Status PutMember(Collection& collection, std::string_view name, std::string_view value) {
   if (!IsLongName(collection, name)) return collection.Put(MemberKey(collection, name), value);
   ASSIGN_OR_RETURN(const std::string digest, SpendOnDigest(collection, name));
-  const std::string key = MemberKeyOfDigest(collection, digest);
+  const PartKey key = MemberKeyOfDigest(collection, digest);
   std::string old;
   ASSIGN_OR_RETURN(const bool exists, collection.records().Get(key, old));
   if (exists) {

@@ -25,9 +25,9 @@ using MemberVisitor = std::function<Result<bool>(std::string_view name, std::str
 
 // Returns the engine key of the member's record. No two stored members have the same key. A long
 // name that is absent may share the key of another, so use GetMember to test for a member.
-std::string MemberKey(const Collection& collection, std::string_view name);
+PartKey MemberKey(const Collection& collection, std::string_view name);
 // Returns the key of the member whose long name has this digest.
-std::string MemberKeyOfDigest(const Collection& collection, std::string_view digest);
+PartKey MemberKeyOfDigest(const Collection& collection, std::string_view digest);
 
 // Returns whether the member exists, and copies its value into `value` if it does.
 Result<bool> GetMember(const Collection& collection, std::string_view name, std::string& value);

@@ -30,25 +30,24 @@ std::string_view NameOf(Type type) {
   return kNames[static_cast<std::size_t>(type) - 1];
 }
 
-std::string EncodeMetadata(const Metadata& metadata) {
-  constexpr std::size_t kFixedPartMax = 32;
-  std::string bytes;
-  bytes.reserve(kFixedPartMax + metadata.payload.size());
-  bytes +=
+char* StoreMetadataHeader(char* out, const Metadata& metadata) {
+  char& type = *out++;
+  type =
       metadata.type >= Type::kJson ? Version3Byte(metadata.type) : static_cast<char>(metadata.type);
   if (metadata.extensions != 0) {
-    bytes[0] = static_cast<char>(static_cast<unsigned>(metadata.type) | kExtendedBit);
-    if (metadata.has(kReliableQueues)) bytes[0] = kReliableStreamByte;
-    PutVarint64(bytes, metadata.extensions);
+    type = static_cast<char>(static_cast<unsigned>(metadata.type) | kExtendedBit);
+    if (metadata.has(kReliableQueues)) type = kReliableStreamByte;
+    out = StoreVarint64(out, metadata.extensions);
   }
-  PutVarint64(bytes, metadata.count);
-  PutVarint64(bytes, metadata.id);
-  if (metadata.id != 0) {
-    PutFixed64(bytes, metadata.seed);
-    PutVarint64(bytes, metadata.records_written);
-  }
-  bytes += metadata.payload;
-  return bytes;
+  out = StoreVarint64(StoreVarint64(out, metadata.count), metadata.id);
+  if (metadata.id == 0) return out;
+  StoreFixed64(out, metadata.seed);
+  return StoreVarint64(out + sizeof metadata.seed, metadata.records_written);
+}
+
+std::string EncodeMetadata(const Metadata& metadata) {
+  char header[kMetadataHeaderSizeMax];
+  return std::string(header, StoreMetadataHeader(header, metadata)) + metadata.payload;
 }
 
 bool HasExtensions(std::string_view bytes) {
@@ -72,10 +71,10 @@ std::optional<Type> TypeOfMetadata(std::string_view bytes) {
   return type >= Type::kHash && type <= last ? std::optional(type) : std::nullopt;
 }
 
-Result<Metadata> DecodeMetadataHeader(std::string_view& bytes) {
+Status DecodeMetadataHeaderInto(std::string_view& bytes, Metadata& metadata) {
   const std::optional<Type> type = TypeOfMetadata(bytes);
   if (!type) return UnknownLayout();
-  Metadata metadata{*type};
+  metadata.type = *type;
   const bool is_extended = HasExtensions(bytes);
   const bool has_reliable_queues = HasReliableQueues(bytes);
   bytes.remove_prefix(1);
@@ -91,6 +90,13 @@ Result<Metadata> DecodeMetadataHeader(std::string_view& bytes) {
       (metadata.id != 0 &&
        !(GetFixed64(bytes, metadata.seed) && GetVarint64(bytes, metadata.records_written))))
     return Error(Code::kCorruption, "the metadata of a collection is truncated");
+  return OkStatus();
+}
+
+Result<Metadata> DecodeMetadataHeader(std::string_view& bytes) {
+  Result<Metadata> metadata = Metadata();
+  if (const Status decoded = DecodeMetadataHeaderInto(bytes, *metadata); !decoded.ok())
+    metadata = decoded.error();
   return metadata;
 }
 

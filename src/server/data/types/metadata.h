@@ -58,10 +58,15 @@ struct Metadata {
 };
 
 std::string EncodeMetadata(const Metadata& metadata);
+// Writes the bytes before the payload, and returns their end.
+inline constexpr std::size_t kMetadataHeaderSizeMax = 48;
+char* StoreMetadataHeader(char* out, const Metadata& metadata);
 // Returns kCorruption for malformed bytes, and kNotSupported for a layout of a later version.
 Result<Metadata> DecodeMetadata(std::string_view bytes);
 // Works like DecodeMetadata, but leaves the payload in `bytes` instead of copying it.
 Result<Metadata> DecodeMetadataHeader(std::string_view& bytes);
+// Works like DecodeMetadataHeader. REQUIRES: `metadata` is new.
+Status DecodeMetadataHeaderInto(std::string_view& bytes, Metadata& metadata);
 // Returns the type of encoded metadata without decoding the rest, or nullopt if it is
 // unknown.
 std::optional<Type> TypeOfMetadata(std::string_view bytes);
@@ -78,7 +83,14 @@ bool MayHaveBody(std::string_view bytes, std::uint64_t id);
 inline bool GetPackedString(std::string_view& in, std::string_view& bytes) {
   if (in.empty()) return false;
   const std::size_t size = static_cast<unsigned char>(in.front());
-  if (size >= 0x80 || size >= in.size()) return GetLengthPrefixed(in, bytes);
+  if (size >= 0x80 || size >= in.size()) [[unlikely]] {
+    // The copies let the compiler keep the arguments in registers.
+    std::string_view rest = in, found;
+    if (!GetLengthPrefixed(rest, found)) return false;
+    in = rest;
+    bytes = found;
+    return true;
+  }
   bytes = {in.data() + 1, size};
   in.remove_prefix(1 + size);
   return true;

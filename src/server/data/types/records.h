@@ -63,6 +63,15 @@ class Records {
                           const RecordVisitor& visit) {
     return Scan(from, to, order, visit);
   }
+  // Works like Scan, but first passes up to `skips` records, and subtracts their number from it.
+  virtual Status ScanAfter(std::string_view from, std::string_view to, ScanOrder order,
+                           std::uint64_t& skips, const RecordVisitor& visit) {
+    return Scan(from, to, order, [&](const Record& record) -> Result<bool> {
+      if (skips == 0) return visit(record);
+      --skips;
+      return true;
+    });
+  }
 
   // The writes copy their arguments. Put returns kInvalidArgument if the key or value is too long.
   virtual Status Put(const Record& record) = 0;

@@ -264,7 +264,7 @@ Status Call::RunInSlices(std::unique_ptr<Task> task) {
   // Remove the work limit for a scan or a long command that runs in a worker pool. Such a command
   // pauses regularly to let other connections run, so it cannot hog the thread. Every other command
   // keeps its limit.
-  const bool in_pool = !in_turn() && evaluator_.place_.session == nullptr;
+  const bool in_pool = !in_turn() && !evaluator_.on_event_loop();
   if (in_pool &&
       (pipeline.route == Route::kScan || pipeline.evaluation.work_class != WorkClass::kShort))
     evaluator_.command_work_end_ = UINT64_MAX;
@@ -311,7 +311,8 @@ Status Call::Grow(Charge& charge, std::size_t more) {
 }
 
 Status Call::Reserve(std::size_t bytes) {
-  if (writes().Reserve(bytes).ok()) return OkStatus();
+  if (writes().Reserve(bytes).ok()) [[likely]]
+    return OkStatus();
   return Budget::RefusalError(evaluator_.MayFitLater(bytes, nullptr));
 }
 
@@ -498,15 +499,21 @@ Status Call::Write(Change change) {
   // A blocked pipeline can move to another node before its turn ends, so its writes must not point
   // into it.
   const bool may_share = command.spec->timeout == Timeout::kNone;
-  // A transaction may rewrite one packed collection thousands of times. Only the last version
-  // stays.
-  const bool is_droppable =
-      is_enclosed_ && change.is_metadata && change.value.size() > WriteSet::kSmallBytesMax;
-  for (std::string_view* bytes : {&change.value, &change.key}) {
-    if (bytes->empty() || (may_share && pipeline.Holds(*bytes)) || writes().IsNewestBuffer(*bytes))
-      continue;
-    RETURN_IF_ERROR(Reserve(bytes->size()));
-    if (!is_droppable || bytes != &change.value) *bytes = writes().Keep(*bytes);
+  const auto lasts = [&](std::string_view bytes) {
+    return bytes.empty() || (may_share && pipeline.Holds(bytes)) || writes().IsNewestBuffer(bytes);
+  };
+  // A turn may rewrite one packed collection thousands of times. Only the last version stays.
+  bool is_droppable = false;
+  if (!lasts(change.value)) {
+    RETURN_IF_ERROR(Reserve(change.value.size()));
+    is_droppable = change.what == Change::What::kPut &&
+                   change.value.size() > WriteSet::kSmallBytesMax &&
+                   (change.is_metadata || (!is_enclosed_ && IsClientKey(change.key)));
+    if (!is_droppable) change.value = writes().Keep(change.value);
+  }
+  if (!lasts(change.key)) {
+    RETURN_IF_ERROR(Reserve(change.key.size()));
+    change.key = writes().Keep(change.key);
   }
   if ((shard().keyspace_events | shard().has_expiry_index) != 0) [[unlikely]] {
     const std::size_t handlers = std::exchange(evaluator_.latest_record_, 2);

@@ -73,6 +73,11 @@ class Call {
   // the command would exceed its work limit. Handlers need not report lookups, writes, arguments
   // and replies, which are counted automatically.
   Status Spend(std::uint64_t units) { return evaluator_.Spend(units); }
+  // Returns an error if this much further work would exceed the limit, so that a command can end
+  // before it does that work in vain.
+  Status Expect(std::uint64_t units) {
+    return work() + units > work_max() ? Spend(units) : OkStatus();
+  }
   std::uint64_t& work() const { return evaluator_.work_; }
   std::uint64_t work_max() const { return evaluator_.command_work_end_; }
   // Runs the task. In a worker pool, the task may be suspended so that other connections can run,

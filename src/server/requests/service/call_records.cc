@@ -14,24 +14,27 @@
 namespace beachdb::service {
 namespace {
 
-// Counts the deleted records that a scan has passed, when the scan ends.
-class SkippedWork {
- public:
-  SkippedWork(Call& call, const Iterator& stored) : call_(call), stored_(stored) {}
-  SkippedWork(const SkippedWork&) = delete;
-  SkippedWork& operator=(const SkippedWork&) = delete;
-  ~SkippedWork() { call_.work() += stored_.skipped_entries() * kSkipWork; }
-
- private:
-  Call& call_;
-  const Iterator& stored_;
-};
-
-// Returns whether the range lies within the bodies or within the indexes, whose records have no TTL
-// and no mark.
-bool HoldsOnlyPlainRecords(std::string_view from, std::string_view to) {
-  return (from.starts_with(types::kBodyPrefix) && to.starts_with(types::kBodyPrefix)) ||
-         (from > types::kLastIndexKey && to <= types::kIndexesEnd);
+// Passes `skips` records of a StoredScan or a MergedScan, and then visits the others. Returns false
+// if the visitor has stopped.
+template <typename Scan>
+Result<bool> VisitScanned(Call& call, Scan& scan, std::uint64_t& skips,
+                          const types::RecordVisitor& visit, std::uint64_t& steps) {
+  for (; scan.Next(); ++steps) {
+    const types::Record& record = scan.record();
+    RETURN_IF_ERROR(call.Spend(kEntryWork + record.key.size() + record.value.size()));
+    if (!scan.exists() || (record.expires_at_ms != 0 && call.HasExpired(record.expires_at_ms)))
+      continue;
+    if (skips == 0) {
+      ASSIGN_OR_RETURN(const bool wants_more, visit(record));
+      if (!wants_more) return false;
+      continue;
+    }
+    const std::uint64_t further = scan.Skip(skips - 1);
+    RETURN_IF_ERROR(call.Spend(further * kEntryWork));
+    skips -= 1 + further;
+    steps += further;
+  }
+  return true;
 }
 
 }  // namespace
@@ -43,9 +46,29 @@ bool IsLimitedElement(const types::Record& record) {
            record.key[types::kPartPrefixSize - 1] == static_cast<char>(types::Part::kTreeNodes));
 }
 
+bool CallRecords::may_use_pages() const {
+  return call_.in_turn() || evaluator_.snapshot() != nullptr;
+}
+
 Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
   if (key.size() > kMaxKeySize) return false;
-  ASSIGN_OR_RETURN(const Found found, evaluator_.ReadRecord(key));
+  RETURN_IF_ERROR(Spend(kEntryWork));
+  const Change* const change = evaluator_.FindPending(key);
+  PageRef page;
+  if (change == nullptr && ResidentPages::MayHold(key) && may_use_pages()) {
+    if (ResidentPages* const pages = ResidentPages::Of(*call_.db()))
+      page = pages->Find(PagePosition(key), evaluator_.snapshot(), page_loads_left_);
+  }
+  Found found;
+  if (change != nullptr) {
+    found = evaluator_.ValueOf(*change);
+  } else if (page != nullptr) {
+    // The limits of a command must not depend on the contents of a cache.
+    RETURN_IF_ERROR(Spend(Evaluator::kStoredLookupWork));
+    if (const std::optional<std::string_view> bytes = page->Get(key)) found = Value{*bytes};
+  } else {
+    ASSIGN_OR_RETURN(found, evaluator_.ReadStored(key, types::ScanValues::kRead));
+  }
   if (!found) return false;
   RETURN_IF_ERROR(Spend(found->bytes.size()));
   if (found->bytes.size() > std::max(value.capacity(), Budget::kSmall))
@@ -55,48 +78,27 @@ Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
 }
 
 Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, std::string_view to,
-                             ScanOrder order, const types::RecordVisitor& visit) {
+                             ScanOrder order, std::uint64_t& skips,
+                             const types::RecordVisitor& visit) {
   if (from >= to) return OkStatus();
   RETURN_IF_ERROR(Spend(kSeekWork));
-  const ScanOptions options{.snapshot = evaluator_.snapshot(), .lower = from, .upper = to};
-  Iterator stored = evaluator_.AvoidsDisk() ? call_.db()->NewMemoryOnlyIterator(options)
-                                            : call_.db()->NewIterator(options);
-  if (values == types::ScanValues::kSkip) stored.SkipValues();
+  StoredScan stored(*call_.db(),
+                    {from, to, order, values, evaluator_.snapshot(), evaluator_.AvoidsDisk(),
+                     may_use_pages() ? &page_loads_left_ : nullptr});
+  std::optional<MergedScan> merged;
+  if (call_.in_turn()) merged.emplace(stored, call_.writes(), from, to);
   std::uint64_t steps = 0;
-  Status status;
-  if (!call_.in_turn() && HoldsOnlyPlainRecords(from, to)) {
-    const SkippedWork skipped(call_, stored);
-    RETURN_IF_ERROR(ScanStored(stored, order, visit, steps));
-    status = stored.status();
-  } else {
-    MergedScan scan(std::move(stored), evaluator_.place_.writes, from, to, order);
-    const SkippedWork skipped(call_, scan.stored());
-    for (; scan.Next(); ++steps) {
-      const types::Record& record = scan.record();
-      RETURN_IF_ERROR(Spend(kEntryWork + record.key.size() + record.value.size()));
-      if (!scan.exists() || call_.HasExpired(record.expires_at_ms)) continue;
-      ASSIGN_OR_RETURN(const bool wants_more, visit(record));
-      if (!wants_more) return OkStatus();
-    }
-    status = scan.status();
-  }
+  const Result<bool> has_ended = merged && !merged->is_needless()
+                                     ? VisitScanned(call_, *merged, skips, visit, steps)
+                                     : VisitScanned(call_, stored, skips, visit, steps);
+  call_.work() += stored.dead_entries() * kSkipWork;
+  if (!has_ended.ok()) return has_ended.error();
+  if (!*has_ended) return OkStatus();
+  Status status = stored.status();
   call_.shard().health.NoteRead(status);
   if (status.ok() || status.error().code() != Code::kBusy || !evaluator_.AvoidsDisk())
     return status;
   return evaluator_.NoteMiss({std::string(from), std::string(to), order, steps + 1, values});
-}
-
-Status CallRecords::ScanStored(Iterator& at, ScanOrder order, const types::RecordVisitor& visit,
-                               std::uint64_t& steps) {
-  const bool forward = order == ScanOrder::kForward;
-  for (forward ? at.SeekToFirst() : at.SeekToLast(); at.Valid(); forward ? at.Next() : at.Prev()) {
-    const types::Record record{at.key(), at.value()};
-    RETURN_IF_ERROR(Spend(kEntryWork + record.key.size() + record.value.size()));
-    ASSIGN_OR_RETURN(const bool wants_more, visit(record));
-    if (!wants_more) break;
-    ++steps;
-  }
-  return OkStatus();
 }
 
 Status CallRecords::Put(const types::Record& record) {

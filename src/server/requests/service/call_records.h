@@ -10,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "beachdb/iterator.h"
 #include "service/limits/budget.h"
 #include "types/records.h"
 
@@ -32,11 +31,17 @@ class CallRecords final : public types::Records {
   // The range may also hold the keys of clients. The scan omits those that have expired.
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
               const types::RecordVisitor& visit) override {
-    return ScanWith(types::ScanValues::kRead, from, to, order, visit);
+    std::uint64_t skips = 0;
+    return ScanAfter(from, to, order, skips, visit);
+  }
+  Status ScanAfter(std::string_view from, std::string_view to, ScanOrder order,
+                   std::uint64_t& skips, const types::RecordVisitor& visit) override {
+    return ScanWith(types::ScanValues::kRead, from, to, order, skips, visit);
   }
   Status ScanKeys(std::string_view from, std::string_view to, ScanOrder order,
                   const types::RecordVisitor& visit) override {
-    return ScanWith(types::ScanValues::kSkip, from, to, order, visit);
+    std::uint64_t skips = 0;
+    return ScanWith(types::ScanValues::kSkip, from, to, order, skips, visit);
   }
   Status Put(const types::Record& record) override;
   Status Delete(std::string_view key) override;
@@ -51,14 +56,13 @@ class CallRecords final : public types::Records {
 
  private:
   Status ScanWith(types::ScanValues values, std::string_view from, std::string_view to,
-                  ScanOrder order, const types::RecordVisitor& visit);
-  // Scans a part of a body when there are no pending writes. Its records have no TTL and no mark.
-  Status ScanStored(Iterator& at, ScanOrder order, const types::RecordVisitor& visit,
-                    std::uint64_t& steps);
+                  ScanOrder order, std::uint64_t& skips, const types::RecordVisitor& visit);
+  bool may_use_pages() const;
 
   Call& call_;
   Evaluator& evaluator_;
   std::size_t held_bytes_ = 0;
+  int page_loads_left_ = 16;      // Loads do not count as work, so this number limits their time.
   std::optional<Charge> charge_;  // Most commands hold too little to need one.
 };
 

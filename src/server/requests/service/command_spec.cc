@@ -27,7 +27,11 @@ std::size_t FindStreamOption(Arguments args, std::string_view keyword) {
 
 CommandTable::CommandTable(std::vector<CommandSpec> commands)
     : commands_(std::move(commands)), by_name_(std::bit_ceil(4 * commands_.size())) {
-  for (const CommandSpec& spec : commands_) by_name_[SlotOf(spec.name)] = &spec;
+  for (CommandSpec& spec : commands_) {
+    by_name_[SlotOf(spec.name)] = &spec;
+    spec.is_plain = IsBatchable(spec.route) && spec.timeout != Timeout::kBlockOption &&
+                    (spec.is(Special::kNone) || spec.is(Special::kSet) || spec.is(Special::kPing));
+  }
 }
 
 std::size_t CommandTable::SlotOf(std::string_view name) const {
@@ -47,14 +51,7 @@ const CommandSpec* CommandTable::Find(std::string_view name) const {
   return by_name_[SlotOf(name)];
 }
 
-bool FitsArity(int arity, Arguments args) {
-  return arity > 0 ? std::cmp_equal(args.size(), arity)
-                   : std::cmp_greater_equal(args.size(), -arity);
-}
-
-Status CommandSpec::CheckArity(Arguments args) const {
-  return FitsArity(arity, args) ? OkStatus() : WrongArity(name);
-}
+Status CommandSpec::ArityError() const { return WrongArity(name); }
 
 KeyIndexes CommandSpec::MovableKeysOf(Arguments args) const {
   KeyIndexes found{static_cast<std::size_t>(keys.first), 0, static_cast<std::size_t>(keys.step),
@@ -98,8 +95,7 @@ std::optional<std::uint64_t> CommandSpec::WaitMs(Arguments args) const {
   return ms >= 0 ? std::optional(static_cast<std::uint64_t>(ms)) : std::nullopt;
 }
 
-bool CommandSpec::LooksUp(Arguments args) const {
-  if (!is(Special::kSet)) return !has(kBlind);
+bool CommandSpec::SetLooksUp(Arguments args) {
   return args.size() != 3 &&
          !(args.size() == 5 && (protocol::Is(args[3], "ex") || protocol::Is(args[3], "px")));
 }

@@ -156,6 +156,11 @@ struct KeyIndexes {
 };
 inline constexpr KeySpec kNoKey, kOneKey{1, 1}, kTwoKeys{1, 2}, kAllKeys{1, KeySpec::kToTheEnd};
 
+// Returns whether the number of arguments matches `arity`, as defined by CommandSpec::arity.
+inline bool FitsArity(int arity, Arguments args) {
+  return std::ssize(args) == arity || (arity < 0 && std::ssize(args) >= -arity);
+}
+
 struct CommandSpec {
   std::string_view name;  // in lower case
   int arity;              // the number of arguments including the name; -n means at least n
@@ -168,6 +173,8 @@ struct CommandSpec {
   Special special = Special::kNone;
   Timeout timeout = Timeout::kNone;
   const char* syntax = "";  // a copy of CommandDoc::syntax, for error messages
+  // The table sets it for the reads and writes that the session need not treat specially.
+  bool is_plain = false;
 
   bool is(Special command) const { return special == command; }
   bool has(CommandFlag flag) const { return (flags & flag) != 0; }
@@ -178,7 +185,10 @@ struct CommandSpec {
     return route == Route::kRead ? keys.first != 0
                                  : (route == Route::kScan && !has(kThisNode)) || has(kCopiesData);
   }
-  Status CheckArity(Arguments args) const;
+  Status CheckArity(Arguments args) const {
+    return FitsArity(arity, args) ? OkStatus() : ArityError();
+  }
+  Status ArityError() const;
   KeyIndexes KeysOf(Arguments args) const {
     if (keys.last < 0) return MovableKeysOf(args);
     return {static_cast<std::size_t>(keys.first),
@@ -192,11 +202,9 @@ struct CommandSpec {
   std::optional<std::uint64_t> WaitMs(Arguments args) const;
   // Returns whether the server should prefetch the values of the command's keys. Returns false for
   // a write that does not read the old value, such as a SET without conditions.
-  bool LooksUp(Arguments args) const;
+  bool LooksUp(Arguments args) const { return is(Special::kSet) ? SetLooksUp(args) : !has(kBlind); }
+  static bool SetLooksUp(Arguments args);
 };
-
-// Returns whether the number of arguments matches `arity`, as defined by CommandSpec::arity.
-bool FitsArity(int arity, Arguments args);
 
 // The set of commands that a server supports. Thread safety: a table is immutable, and therefore
 // thread-safe.
@@ -218,7 +226,7 @@ class CommandTable {
   // Returns the slot of the command with this name, or the empty slot in which it belongs.
   std::size_t SlotOf(std::string_view name) const;
 
-  const std::vector<CommandSpec> commands_;
+  std::vector<CommandSpec> commands_;
   // A hash table with linear probing, whose size is a power of two. Unlike a standard map, it needs
   // no lowercase copy of a name.
   std::vector<const CommandSpec*> by_name_;

@@ -19,6 +19,16 @@ std::uint32_t SkippedBytesOf(const KeyLookup& lookup) {
   return is_empty ? static_cast<std::uint32_t>(lookup.value_size()) : 0;
 }
 
+// Lets the cache misses on the values overlap, as the engine does for those on the keys.
+void PrefetchValues(std::span<const KeyLookup> lookups) {
+  constexpr std::size_t kCacheLineBytes = 64, kBytesMax = 8 * kCacheLineBytes;
+  for (const KeyLookup& lookup : lookups) {
+    const std::string_view bytes = lookup.value ? lookup.value->view().substr(0, kBytesMax) : "";
+    for (std::size_t end = bytes.size(); end > 0; end -= std::min(end, kCacheLineBytes))
+      __builtin_prefetch(&bytes[end - 1]);
+  }
+}
+
 // Returns whether the command may run again after its reply was discarded.
 bool IsRepeatable(const CommandSpec* spec) {
   return spec != nullptr && (spec->route == Route::kRead ||
@@ -60,7 +70,7 @@ std::size_t Evaluator::Plan(const Pipeline& pipeline) {
 
 Status Evaluator::ExceedBudget() {
   over_budget_ = true;
-  if (place_.session == nullptr || pipeline_->route != Route::kSession)
+  if (!on_event_loop() || pipeline_->route != Route::kSession)
     needs_ = std::max(needs_, WorkClass::kLong);
   return Error(Code::kNotSupported,
                "ERR a command or transaction may process " +
@@ -125,8 +135,8 @@ void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t 
   held_[0].resize(alone ? 1 : std::min(kLookahead, plan_.size() - planned));
   for (std::size_t i = 0; i < held_[0].size(); ++i)
     held_[0][i].key = i == 0 ? key : plan_[planned + i];
-  Load(held_[0], {.snapshot = snapshot(), .memory_only = place_.session != nullptr}, load_bytes_max,
-       values);
+  Load(held_[0], {.snapshot = snapshot(), .memory_only = on_event_loop()}, load_bytes_max, values);
+  if (held_[0].size() > 1) PrefetchValues(held_[0]);
 }
 
 Found Evaluator::UnlessExpired(Value value) {
@@ -166,9 +176,12 @@ Random& Evaluator::random() {
 
 Result<Found> Evaluator::ReadRecord(std::string_view key, types::ScanValues values) {
   RETURN_IF_ERROR(Spend(kEntryWork));
-  if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr)
-    return ValueOf(*change);
-  RETURN_IF_ERROR(Spend(3 * kEntryWork));
+  if (const Change* const change = FindPending(key)) return ValueOf(*change);
+  return ReadStored(key, values);
+}
+
+Result<Found> Evaluator::ReadStored(std::string_view key, types::ScanValues values) {
+  RETURN_IF_ERROR(Spend(kStoredLookupWork));
   KeyLookup& lookup = records_[latest_record_ ^= 1] = {key};
   // On the sequencer, a refusal must have a single cause, so only one of the two limits applies.
   const bool defers = place_.writes != nullptr && AvoidsDisk();
@@ -182,8 +195,7 @@ Result<Found> Evaluator::ReadRecord(std::string_view key, types::ScanValues valu
 
 Result<Found> Evaluator::Read(std::string_view key, std::size_t planned, types::ScanValues values) {
   RETURN_IF_ERROR(Spend(kEntryWork));
-  if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr)
-    return ValueOf(*change);
+  if (const Change* const change = FindPending(key)) return ValueOf(*change);
   const bool is_held =
       planned >= held_from_ && planned - held_from_ < held_[0].size() && HeldBatchSuits(values);
   if (!is_held) {
@@ -197,7 +209,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned, types::
     const Status& status = held_[0][planned - held_from_].status;
     return !status.ok() && status.error().code() == Code::kBusy;
   };
-  if (was_refused() && place_.session != nullptr) {
+  if (was_refused() && on_event_loop()) {
     needs_disk_ = true;
   } else if (was_refused()) {
     // Keys are looked up in batches that share one limit on loaded bytes. Other keys may have used
@@ -345,7 +357,7 @@ void Evaluator::NoteTime(Pipeline& pipeline) {
   if (command.spec == nullptr) return;
   // To save clock reads, up to 16 consecutive commands of the same kind are timed together. In a
   // worker pool each command is timed separately, because it may wait for the disk.
-  const bool in_pool = place_.session == nullptr && place_.writes == nullptr;
+  const bool in_pool = !on_event_loop() && place_.writes == nullptr;
   const std::size_t next = pipeline.After(pipeline.next);
   if (!in_pool && next % 16 != 0 && next < pipeline.commands().size() &&
       pipeline.commands()[next].spec == command.spec)
@@ -374,7 +386,7 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
   // Returns whether the keys of one command may fall into several batches of lookups. A worker
   // repeats a lookup that its batch has refused, so there even a few keys may do so.
   const auto may_split_keys = [&] {
-    return (place_.session == nullptr || pipeline.lookups() > kLookahead) &&
+    return (!on_event_loop() || pipeline.lookups() > kLookahead) &&
            std::ranges::any_of(pipeline.commands(), [](const Command& command) {
              return command.looks_up && command.arg_count > 2;
            });

@@ -93,11 +93,10 @@ class Evaluator final : private protocol::ReplyMemory {
   static constexpr std::size_t kUnplanned = SIZE_MAX;
 
   // Describes where the commands run, which determines the state that they may use. An event loop
-  // thread provides the session, the sequencer provides the write set, and a worker pool provides
-  // neither.
+  // thread, which must not wait for the disk, provides `bodies`. The sequencer provides the write
+  // set, and a worker pool provides neither.
   struct Place {
-    // Set only on an event loop thread, which must not wait for the disk.
-    Session* session = nullptr;
+    Session* session = nullptr;        // An event loop thread sets it for Route::kSession.
     SnapshotBodies* bodies = nullptr;  // Set only on an event loop thread.
     WriteSet* writes = nullptr;        // Set on the sequencer's thread.
     // Points to the number of pipelines that are waiting for this worker pool. While that number is
@@ -128,6 +127,11 @@ class Evaluator final : private protocol::ReplyMemory {
   // Adds the keys that the pipeline will read to the list of keys to prefetch. Returns the position
   // of the pipeline's first key in that list, which the caller must pass to Run as `planned`.
   std::size_t Plan(const Pipeline& pipeline);
+  // Forgets the planned keys, so that the next call of Plan begins a new batch of lookups.
+  void ClearPlan() {
+    plan_.clear();
+    held_from_ = kUnplanned;
+  }
   // Runs the pipeline's next command and appends its reply to `out`. Returns false if the command
   // has not finished, for one of these reasons:
   //  - It must read from disk, but this is an event loop thread or the sequencer (see ColdRead).
@@ -163,6 +167,9 @@ class Evaluator final : private protocol::ReplyMemory {
   friend class Call;
   friend class CallRecords;
   static constexpr std::uint64_t kLookaheadBytes = kShortCommandWork / 2;
+  static constexpr std::uint64_t kStoredLookupWork = 3 * kEntryWork;
+
+  bool on_event_loop() const { return place_.session != nullptr || place_.bodies != nullptr; }
 
   bool Allows(std::size_t reply_bytes, std::size_t capacity) override;
   // Returns whether an idle server would have memory for all that the running command holds, and
@@ -187,11 +194,16 @@ class Evaluator final : private protocol::ReplyMemory {
   // Looks up one key that Plan does not know, without disturbing the prefetched keys.
   Result<Found> ReadRecord(std::string_view key,
                            types::ScanValues values = types::ScanValues::kRead);
+  // These two functions are the steps of ReadRecord. The first returns null outside a turn.
+  const Change* FindPending(std::string_view key) const {
+    return place_.writes != nullptr ? place_.writes->Find(key) : nullptr;
+  }
+  Result<Found> ReadStored(std::string_view key, types::ScanValues values);
   Found ValueOf(const Change& change);
   Result<Found> ValueOf(const KeyLookup& lookup);
   // Returns whether reads that Plan does not know must fail instead of waiting for the disk.
   bool AvoidsDisk() const {
-    return place_.session != nullptr ||
+    return on_event_loop() ||
            (place_.writes != nullptr && pipeline_->evaluation.cold_tries < ColdRead::kTriesMax);
   }
   // Makes the running command run again once `read` no longer needs the disk, and returns the error

@@ -152,6 +152,7 @@ void KeyCount::Add(const Iterator& entry, std::uint64_t now_ms) {
   const std::uint64_t expires_at_ms = entry.expires_at_ms();
   if (expires_at_ms == 0) return;
   ++expiring;
+  first_expiry_ms = std::min(first_expiry_ms, expires_at_ms);
   ttl_ms_sum += static_cast<double>(expires_at_ms - std::min(expires_at_ms, now_ms));
 }
 
@@ -210,6 +211,24 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
 
 Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock& clock,
                                std::uint64_t now_ms, std::uint64_t& work) {
+  const ExactCount state{{}, db.GetSnapshot().seqno(), db.AppliedIndex(), now_ms};
+  {
+    MutexLock lock(mu_);
+    const std::optional<ExactCount>& exact = exact_[database];
+    if (exact && exact->seqno == state.seqno && exact->applied_index == state.applied_index &&
+        now_ms >= exact->counted_at_ms && now_ms < exact->count.first_expiry_ms) {
+      KeyCount count = exact->count;
+      count.ttl_ms_sum -=
+          static_cast<double>(count.expiring) * static_cast<double>(now_ms - exact->counted_at_ms);
+      return count;
+    }
+  }
+  return CountOrEstimate(db, database, effort, clock, state, work);
+}
+
+Result<KeyCount> KeyCounts::CountOrEstimate(const Db& db, int database, Effort effort, Clock& clock,
+                                            ExactCount state, std::uint64_t& work) {
+  const std::uint64_t now_ms = state.counted_at_ms, seqno = state.seqno;
   Result<KeyCount> count = CountWithin(shard_, db, database, kQuickCountWork, now_ms, work);
   RETURN_IF_ERROR(count);
   std::optional<CachedCount> cached;
@@ -217,12 +236,13 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
     MutexLock lock(mu_);
     if (count->exact) {
       cached_[database].reset();
+      state.count = *count;
+      exact_[database] = state;
       return count;
     }
     cached = cached_[database];
   }
   const std::uint64_t began = clock.MonotonicNanos();
-  const std::uint64_t seqno = db.GetSnapshot().seqno();
   if (cached && began < cached->valid_until && seqno - cached->seqno < cached->count.keys / 8)
     return cached->count;
   const bool thorough = effort == Effort::kThorough && !counting_.exchange(true);
@@ -245,6 +265,8 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
   }
   const std::uint64_t ended = clock.MonotonicNanos();
   MutexLock lock(mu_);
+  state.count = *count;
+  if (count->exact) exact_[database] = state;
   cached_[database] = {*count, seqno,
                        thorough ? ended + std::max(kSecond, 20 * (ended - began)) : 0};
   return count;

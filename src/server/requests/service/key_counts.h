@@ -1,7 +1,8 @@
 // Counts or estimates the number of keys in each database, for INFO and the status.
 //
-// A small database is counted on every call. A larger one is counted by one thread at a time, and
-// the result is cached for at least a second unless many writes occur. If a database is too large
+// An exact count is kept until the database changes or one of its keys expires. Otherwise a small
+// database is counted on every call. A larger one is counted by one thread at a time, and the
+// result is cached for at least a second unless many writes occur. If a database is too large
 // to count within the work limit, the number is estimated from the statistics of its SSTables.
 //
 // Thread safety: thread-safe.
@@ -30,6 +31,7 @@ struct KeyCount {
   std::uint64_t expiring = 0;  // keys with a TTL
   double ttl_ms_sum = 0;
   bool exact = true;
+  std::uint64_t first_expiry_ms = UINT64_MAX;
 };
 
 class KeyCounts {
@@ -64,11 +66,24 @@ class KeyCounts {
     std::uint64_t valid_until = 0;  // in monotonic nanoseconds
   };
 
+  // A replaced database may repeat a sequence number, but not with the same applied index.
+  struct ExactCount {
+    KeyCount count;
+    std::uint64_t seqno = 0;
+    std::uint64_t applied_index = 0;
+    std::uint64_t counted_at_ms = 0;
+  };
+
+  // Works like Of, without looking at exact_. It updates exact_ if it counts all keys.
+  Result<KeyCount> CountOrEstimate(const Db& db, int database, Effort effort, Clock& clock,
+                                   ExactCount state, std::uint64_t& work) EXCLUDES(mu_);
+
   const Shard& shard_;
   std::atomic<bool> counting_{false};
   std::atomic<bool> has_time_stamps_{false};
   Mutex mu_;
   std::array<std::optional<CachedCount>, kDatabases> cached_ GUARDED_BY(mu_);
+  std::array<std::optional<ExactCount>, kDatabases> exact_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

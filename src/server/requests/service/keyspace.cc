@@ -10,28 +10,27 @@
 namespace beachdb::service {
 namespace {
 
-constexpr std::size_t kPrefixSize = 4;
 constexpr auto kDatabasePrefixes = [] {
-  std::array<std::array<char, kPrefixSize>, kDatabases + 1> all{};
+  std::array<std::array<char, kDatabasePrefixSize>, kDatabases + 1> all{};
   for (int n = 0; n <= kDatabases; ++n) all[n] = {'\xff', '\xff', 'd', static_cast<char>(n)};
   return all;
 }();
 
 }  // namespace
 
-std::string_view PrefixOf(int database, std::string_view key) {
-  return {kDatabasePrefixes[database].data(), database == 0 && !key.empty() ? 0 : kPrefixSize};
+std::string_view PrefixOfDatabase(int database) {
+  return {kDatabasePrefixes[database].data(), kDatabasePrefixSize};
 }
 
 std::string_view ClientKey(std::string_view stored) {
-  return stored.starts_with(kReservedPrefix) ? stored.substr(kPrefixSize) : stored;
+  return stored.starts_with(kReservedPrefix) ? stored.substr(kDatabasePrefixSize) : stored;
 }
 
 int DatabaseOf(std::string_view stored) {
-  return stored.starts_with(kReservedPrefix) ? stored[kPrefixSize - 1] : 0;
+  return stored.starts_with(kReservedPrefix) ? stored[kDatabasePrefixSize - 1] : 0;
 }
 
-Status CheckKey(int database, std::string_view key) {
+Status CheckUnusualKey(int database, std::string_view key) {
   if (const std::size_t max = kMaxKeySize - PrefixOf(database, key).size(); key.size() > max) {
     return Error(
         Code::kInvalidArgument,

@@ -35,8 +35,12 @@ inline constexpr std::string_view kReservedPrefix = "\xff\xff";
 // Says whether the keys in a command's arguments have the prefix of their database.
 enum class KeyForm : std::uint8_t { kAsSent, kAsStored };
 
+inline constexpr std::size_t kDatabasePrefixSize = 4;
+std::string_view PrefixOfDatabase(int database);
 // Returns the prefix that is stored before `key`. It is empty for the non-empty keys of database 0.
-std::string_view PrefixOf(int database, std::string_view key);
+inline std::string_view PrefixOf(int database, std::string_view key) {
+  return database == 0 && !key.empty() ? "" : PrefixOfDatabase(database);
+}
 inline std::string StoredKey(int database, std::string_view key) {
   return std::string(PrefixOf(database, key)).append(key);
 }
@@ -52,7 +56,11 @@ inline bool IsClientKey(std::string_view stored) {
 int DatabaseOf(std::string_view stored);
 // Returns kInvalidArgument if the key is too long, or if it is in database 0 and starts with
 // kReservedPrefix.
-Status CheckKey(int database, std::string_view key);
+Status CheckUnusualKey(int database, std::string_view key);
+inline Status CheckKey(int database, std::string_view key) {
+  const bool is_usual = key.size() + kDatabasePrefixSize <= kMaxKeySize && !key.starts_with('\xff');
+  return is_usual ? OkStatus() : CheckUnusualKey(database, key);
+}
 
 // The keys in [from, to). An empty `to` means that the range has no upper bound.
 struct KeyRange {

@@ -1,7 +1,6 @@
 #include "service/pipeline.h"
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -26,17 +25,17 @@ void SetCapacity(std::vector<T>& vector, std::size_t capacity) {
 }  // namespace
 
 void Pipeline::SetByteCapacity(std::size_t capacity) {
-  std::vector<char> resized;
-  resized.reserve(capacity);
-  resized.assign(bytes_.begin(), bytes_.end());
+  auto resized = capacity == 0 ? nullptr : std::make_unique_for_overwrite<char[]>(capacity);
+  std::copy_n(bytes_.get(), bytes_size_, resized.get());
   for (std::string_view& arg : args_)
-    arg = {resized.data() + (arg.data() - bytes_.data()), arg.size()};
+    arg = {resized.get() + (arg.data() - bytes_.get()), arg.size()};
   bytes_.swap(resized);
+  bytes_capacity_ = capacity;
 }
 
 void Pipeline::EnsureByteCapacity(std::size_t bytes) {
-  if (bytes_.size() + bytes <= bytes_.capacity()) return;
-  SetByteCapacity(std::max(bytes_.size() + bytes, 2 * bytes_.size()));
+  if (bytes_size_ + bytes <= bytes_capacity_) return;
+  SetByteCapacity(std::max(bytes_size_ + bytes, 2 * bytes_size_));
 }
 
 std::size_t Pipeline::MemoryWith(std::size_t command_capacity, std::size_t arg_capacity,
@@ -55,34 +54,34 @@ std::size_t Pipeline::MemoryWith(std::size_t command_capacity, std::size_t arg_c
 Status Pipeline::ReserveTightly(std::size_t commands, std::size_t args, std::size_t bytes) {
   constexpr std::size_t kDivisorMax = 1024;
   for (std::size_t divisor = 2; divisor <= kDivisorMax; divisor *= 2) {
-    const auto capacity_for = [divisor](const auto& vector, std::size_t more) {
-      const std::size_t needed = vector.size() + more;
+    const auto capacity_for = [divisor](std::size_t needed, std::size_t capacity) {
       const std::size_t wanted = needed + needed / divisor;
-      return needed <= vector.capacity() ? std::min(wanted, vector.capacity()) : wanted;
+      return needed <= capacity ? std::min(wanted, capacity) : wanted;
     };
-    const std::size_t command_capacity = capacity_for(commands_, commands);
-    const std::size_t arg_capacity = capacity_for(args_, args);
-    const std::size_t byte_capacity = capacity_for(bytes_, bytes);
+    const std::size_t command_capacity =
+        capacity_for(commands_.size() + commands, commands_.capacity());
+    const std::size_t arg_capacity = capacity_for(args_.size() + args, args_.capacity());
+    const std::size_t byte_capacity = capacity_for(bytes_size_ + bytes, bytes_capacity_);
     if (!charge_.TrySet(MemoryWith(command_capacity, arg_capacity, byte_capacity))) continue;
     SetCapacity(commands_, command_capacity);
     SetCapacity(args_, arg_capacity);
-    if (byte_capacity != bytes_.capacity()) SetByteCapacity(byte_capacity);
+    if (byte_capacity != bytes_capacity_) SetByteCapacity(byte_capacity);
     return OkStatus();
   }
   const auto least = [](std::size_t needed) { return needed + needed / kDivisorMax; };
   return charge_.Refusal(MemoryWith(least(commands_.size() + commands), least(args_.size() + args),
-                                    least(bytes_.size() + bytes)));
+                                    least(bytes_size_ + bytes)));
 }
 
 Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t bytes) {
-  const auto new_capacity = [](const auto& vector, std::size_t more) -> std::size_t {
-    return vector.size() + more <= vector.capacity()
-               ? 0
-               : std::max(vector.size() + more, 2 * vector.size());
+  const auto new_capacity = [](std::size_t size, std::size_t more, std::size_t capacity) {
+    return size + more <= capacity ? 0 : std::max(size + more, 2 * size);
   };
-  const std::size_t command_capacity = new_capacity(commands_, commands);
-  const std::size_t arg_capacity = new_capacity(args_, args);
-  const std::size_t allocated = new_capacity(bytes_, bytes) + command_capacity * sizeof(Command) +
+  const std::size_t command_capacity =
+      new_capacity(commands_.size(), commands, commands_.capacity());
+  const std::size_t arg_capacity = new_capacity(args_.size(), args, args_.capacity());
+  const std::size_t allocated = new_capacity(bytes_size_, bytes, bytes_capacity_) +
+                                command_capacity * sizeof(Command) +
                                 arg_capacity * (sizeof(std::string_view) + sizeof lookups_[0]);
   if (allocated == 0) return OkStatus();
   // A small request in an empty pipeline must never be refused, so it skips the check of the memory
@@ -106,31 +105,25 @@ Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t byt
 }
 
 Status Pipeline::Reserve(Arguments args) {
-  std::size_t bytes = args.size() * PrefixOf(0, "").size();
-  for (const std::string_view arg : args) bytes += arg.size();
-  const bool has_room = commands_.size() < commands_.capacity() &&
-                        args_.size() + args.size() <= args_.capacity() &&
-                        bytes_.size() + bytes <= bytes_.capacity();
-  return has_room ? OkStatus() : Reserve(1, args.size(), bytes);
+  return HasSpaceFor(args) ? OkStatus() : Reserve(1, args.size(), StoredBytesMax(args));
 }
 
 Status Pipeline::ReserveFor(const Pipeline& other) {
   constexpr std::size_t kExecBytes = 8;
   return Reserve(1 + other.commands_.size(), 1 + other.args_.size(),
-                 kExecBytes + other.bytes_.size() + other.args_.size() * PrefixOf(0, "").size());
+                 kExecBytes + other.bytes_size_ + other.args_.size() * kDatabasePrefixSize);
 }
 
 Status Pipeline::ReserveFor(const Pipeline& other, std::size_t i, std::size_t more_bytes) {
   const Command& last = other.commands_[other.After(i) - 1];
   const std::size_t args = last.first_arg + last.arg_count - other.commands_[i].first_arg;
   return Reserve(other.After(i) - i, args,
-                 other.SizeOf(i) + args * PrefixOf(0, "").size() + more_bytes);
+                 other.SizeOf(i) + args * kDatabasePrefixSize + more_bytes);
 }
 
-void Pipeline::Append(Command command, Arguments args, KeyForm form) {
-  std::size_t bytes = args.size() * PrefixOf(0, "").size();
-  for (const std::string_view arg : args) bytes += arg.size();
-  EnsureByteCapacity(bytes);
+void Pipeline::Append(Command&& added, Arguments args, KeyForm form) {
+  EnsureByteCapacity(StoredBytesMax(args));
+  Command& command = commands_.emplace_back(std::move(added));
   const CommandSpec* const spec = command.spec;
   command.first_arg = static_cast<std::uint32_t>(args_.size());
   command.arg_count = static_cast<std::uint32_t>(args.size());
@@ -138,38 +131,30 @@ void Pipeline::Append(Command command, Arguments args, KeyForm form) {
   command.looks_up = spec != nullptr && spec->LooksUp(args);
   const KeyIndexes key_indexes = spec != nullptr ? spec->KeysOf(args) : KeyIndexes();
   command.first_key = static_cast<std::uint32_t>(key_indexes.first);
+  char* end = bytes_.get() + bytes_size_;
+  const auto append = [&end](std::string_view bytes) { end += bytes.copy(end, bytes.size()); };
   for (std::size_t i = 0, key = key_indexes.Front(); i < args.size(); ++i) {
-    const std::size_t begin = bytes_.size();
+    const char* const begin = end;
     if (i == key && i != 0) {
       key = key_indexes.After(i);
       if (command.looks_up) lookups_.push_back(static_cast<std::uint32_t>(args_.size()));
-      const std::string_view prefix = PrefixOf(command.database, args[i]);
-      if (form == KeyForm::kAsSent && !prefix.empty())
-        bytes_.insert(bytes_.end(), prefix.begin(), prefix.end());
+      if (form == KeyForm::kAsSent) append(PrefixOf(command.database, args[i]));
     }
-    bytes_.insert(bytes_.end(), args[i].begin(), args[i].end());
-    args_.emplace_back(bytes_.data() + begin, bytes_.size() - begin);
+    append(args[i]);
+    args_.emplace_back(begin, end);
   }
+  bytes_size_ = static_cast<std::size_t>(end - bytes_.get());
   // Commands on one key, such as those on the fields of a hash, share one lookup.
   if (const std::size_t own = command.first_lookup;
       own > 0 && own + 1 == lookups_.size() && Lookup(own) == Lookup(own - 1)) {
     lookups_.pop_back();
     --command.first_lookup;
   }
-  commands_.push_back(std::move(command));
-}
-
-void Pipeline::Add(Command command, Arguments args) {
-  Append(std::move(command), args, KeyForm::kAsSent);
-}
-
-void Pipeline::AddStored(Command command, Arguments args) {
-  Append(std::move(command), args, KeyForm::kAsStored);
 }
 
 void Pipeline::AddAllOf(const Pipeline& other) {
   for (const Command& command : other.commands_)
-    Append(command, other.ArgsOf(command), KeyForm::kAsStored);
+    Append(Command(command), other.ArgsOf(command), KeyForm::kAsStored);
 }
 
 void Pipeline::SetShard(std::shared_ptr<Shard> target) {
@@ -178,32 +163,30 @@ void Pipeline::SetShard(std::shared_ptr<Shard> target) {
 }
 
 void Pipeline::Clear() {
-  const auto clear = [is_large = charge_.bytes() > 4 * Budget::kSmall](auto& container) {
-    container.clear();
-    if (is_large) container.shrink_to_fit();
-  };
-  clear(commands_);
-  clear(bytes_);
-  clear(args_);
-  clear(lookups_);
-  clear(replies);
+  commands_.clear();
+  args_.clear();
+  lookups_.clear();
+  replies.clear();
+  bytes_size_ = 0;
   next = 0;
   closed = client.rights_changed = false;
   reads = {};
   routing = {};
   evaluation = {};
-  clear(outcome.tickets);
-  outcome = {.tickets = std::move(outcome.tickets)};
+  outcome.Clear();
+  if (charge_.bytes() > 4 * Budget::kSmall) {
+    commands_.shrink_to_fit();
+    args_.shrink_to_fit();
+    lookups_.shrink_to_fit();
+    replies.shrink_to_fit();
+    outcome.tickets.shrink_to_fit();
+    SetByteCapacity(0);
+  }
   Account();
 }
 
 void Pipeline::Account() {
-  charge_.Set(MemoryWith(commands_.capacity(), args_.capacity(), bytes_.capacity()));
-}
-
-bool Pipeline::Holds(std::string_view bytes) const {
-  return std::less_equal()(bytes_.data(), bytes.data()) &&
-         std::less()(bytes.data(), bytes_.data() + bytes_.size());
+  charge_.Set(MemoryWith(commands_.capacity(), args_.capacity(), bytes_capacity_));
 }
 
 bool Pipeline::Requeue() {

@@ -127,13 +127,21 @@ class Pipeline {
   // it.
   Status Reserve(Arguments args);
   Status ReserveFor(const Pipeline& other);
+  // Returns whether Add needs no further memory.
+  bool HasSpaceFor(Arguments args) const {
+    return commands_.size() < commands_.capacity() &&
+           args_.size() + args.size() <= args_.capacity() &&
+           bytes_size_ + StoredBytesMax(args) <= bytes_capacity_;
+  }
   // Works like Reserve, for command i of `other` with its transaction, and `more_bytes`.
   Status ReserveFor(const Pipeline& other, std::size_t i, std::size_t more_bytes);
   // Appends a command. Copies its arguments, and adds the prefix of the logical database to its
   // keys (see keyspace.h).
-  void Add(Command command, Arguments args);
+  void Add(Command command, Arguments args) { Append(std::move(command), args, KeyForm::kAsSent); }
   // Works like Add, for arguments whose keys already have their prefix.
-  void AddStored(Command command, Arguments args);
+  void AddStored(Command command, Arguments args) {
+    Append(std::move(command), args, KeyForm::kAsStored);
+  }
   void AddAllOf(const Pipeline& other);
   // Makes the commands run on `target`, and keeps it alive until the next call.
   void SetShard(std::shared_ptr<Shard> target);
@@ -154,9 +162,12 @@ class Pipeline {
   std::size_t lookups() const { return lookups_.size(); }
   std::string_view Lookup(std::size_t i) const { return args_[lookups_[i]]; }
   // Returns whether `bytes` points into this pipeline's copy of the arguments.
-  bool Holds(std::string_view bytes) const;
+  bool Holds(std::string_view bytes) const {
+    return std::less_equal<const char*>()(bytes_.get(), bytes.data()) &&
+           std::less<const char*>()(bytes.data(), bytes_.get() + bytes_size_);
+  }
   std::size_t size() const {
-    return bytes_.size() + args_.size() * sizeof(std::string_view) +
+    return bytes_size_ + args_.size() * sizeof(std::string_view) +
            commands_.size() * sizeof(Command);
   }
   // Returns the size of the arguments of command i and its transaction.
@@ -277,6 +288,7 @@ class Pipeline {
     // The read that the command has just missed on the sequencer, and the number of its misses.
     std::unique_ptr<ColdRead> cold_read;
     std::uint8_t cold_tries = 0;
+    bool has_missed_on_reactor = false;  // A batch of reads has found that it needs the disk.
   } evaluation;
   struct Selection {
     std::size_t command;
@@ -284,6 +296,14 @@ class Pipeline {
   };
   // The results that the session needs besides the replies.
   struct Outcome {
+    void Clear() {
+      selected.reset();
+      first_expiry_ms = 0;
+      if (!read_keys.empty()) std::exchange(read_keys, {});
+      verified.reset();
+      tickets.clear();
+    }
+
     std::optional<Selection> selected;  // the latest SELECT inside a committed transaction
     // The earliest expiry time of the keys that the commands have read on the cluster's leader, or
     // 0. It is set only if the commands were forwarded.
@@ -309,7 +329,12 @@ class Pipeline {
 
  private:
   enum class State : std::uint32_t { kWaiting, kTaken, kAbandoned };
-  void Append(Command command, Arguments args, KeyForm form);
+  static std::size_t StoredBytesMax(Arguments args) {
+    std::size_t bytes = 0;
+    for (const std::string_view arg : args) bytes += kDatabasePrefixSize + arg.size();
+    return bytes;
+  }
+  void Append(Command&& added, Arguments args, KeyForm form);
   // Moves bytes_ to a buffer of this capacity, and points args_ at the new buffer.
   void SetByteCapacity(std::size_t capacity);
   // Grows the argument buffer bytes_ if it has no space for another `bytes` bytes.
@@ -326,7 +351,9 @@ class Pipeline {
   Status ReserveTightly(std::size_t commands, std::size_t args, std::size_t bytes);
 
   std::vector<Command> commands_;
-  std::vector<char> bytes_;
+  std::unique_ptr<char[]> bytes_;  // the arguments, back to back
+  std::size_t bytes_size_ = 0;
+  std::size_t bytes_capacity_ = 0;
   std::vector<std::string_view> args_;
   std::vector<std::uint32_t> lookups_;  // the indexes in args_ of the keys to prefetch
   SharedAtomic<State> state_{State::kTaken};

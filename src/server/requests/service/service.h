@@ -23,6 +23,7 @@
 #include "service/notify/broadcast.h"
 #include "service/notify/channels.h"
 #include "service/notify/remote_subscribers.h"
+#include "service/result_memo.h"
 #include "service/session/clients.h"
 #include "service/session/cursors.h"
 #include "service/session/pause.h"
@@ -199,6 +200,7 @@ struct Service {
   NodeJobs jobs{settings, logger};
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;
+  ResultMemo cardinalities{environment.Seed()};  // of HyperLogLogs
   ExpiredKeys expired_keys;
   LedShards led_shards;
   RelaxedAtomic script_runtimes;  // the number of shards that have Lua interpreters

@@ -137,6 +137,7 @@ struct Settings {
   std::string config_file;         // an absolute path, or empty
   bool starts_like_redis = false;  // The program has Redis's name, or has read a redis.conf.
   bool has_valkey_name = false;
+  bool audits_pages = false;  // Only tests set it (see ResidentPages::Mode).
   GivenValues ignored;
   std::set<std::string_view> given;   // the options that Setting::Set has set, even to the default
   std::vector<std::string> warnings;  // about values that were not taken as given

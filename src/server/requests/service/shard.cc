@@ -3,16 +3,21 @@
 #include <utility>
 
 #include "base/try.h"
+#include "resident/resident_pages.h"
 #include "service/eviction/bounded_cache.h"
 #include "service/jobs/shard_jobs.h"
 #include "service/keyspace.h"
 #include "service/service.h"
 #include "service/session/query_cursors.h"
+#include "types/body_keys.h"
 
 namespace beachdb::service {
 namespace {
 
 Status Attach(Shard& shard, Db& db) {
+  static_assert(types::kBodyPrefix == kPagedPrefix && types::kPartPrefixSize == kPagedPartSize);
+  using enum ResidentPages::Mode;
+  ResidentPages::AttachTo(db, shard.service.settings.audits_pages ? kAudited : kNormal);
   RETURN_IF_ERROR(db.SetClockMs([&shard] { return shard.log.NowMs(); }));
   return db.SetEventListener([&shard](const Event& event) {
     if (event.kind == EventKind::kReadOnly) shard.health.Halt({Code::kShutDown, event.detail});

@@ -1,6 +1,7 @@
 // Lets overlapping calls of DBSIZE share their scans. Only one scan runs at a time, and it answers
 // every call that arrived before it began. A call therefore sees all earlier writes, and any number
-// of overlapping calls costs two scans.
+// of overlapping calls costs two scans. The result also answers later calls, until the database
+// changes or a counted key expires.
 //
 // Thread safety: thread-safe.
 #pragma once
@@ -11,6 +12,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "beachdb/db.h"
 
 namespace beachdb::service {
 
@@ -21,6 +23,12 @@ class SharedKeyCount {
     std::uint64_t number = 0;
     std::uint64_t began = 0;  // in monotonic nanoseconds
   };
+  // The state that a scan has counted.
+  struct Basis {
+    std::weak_ptr<Db> db;
+    std::uint64_t seqno = 0;
+    std::uint64_t first_expiry_ms = UINT64_MAX;
+  };
   // If neither `keys` nor `own_scan` is set, the call must wait for the running scan.
   struct Decision {
     std::optional<std::uint64_t> keys = {};
@@ -28,6 +36,14 @@ class SharedKeyCount {
     std::uint64_t running_since = 0;
   };
 
+  // Returns the latest result if it still holds for this state of the database.
+  std::optional<std::uint64_t> Unchanged(const std::shared_ptr<Db>& db, std::uint64_t seqno,
+                                         std::uint64_t now_ms) EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    const bool is_same_db = !basis_.db.owner_before(db) && !db.owner_before(basis_.db);
+    const bool holds = is_same_db && seqno == basis_.seqno && now_ms < basis_.first_expiry_ms;
+    return holds ? std::optional(keys_) : std::nullopt;
+  }
   // Returns the number of the first scan that may answer a call that arrives now. It is never 0.
   std::uint64_t NextNumber() EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -42,8 +58,9 @@ class SharedKeyCount {
     running_ = scan;
     return {.own_scan = std::move(scan)};
   }
-  void Finish(const Scan& scan, std::uint64_t keys) EXCLUDES(mu_) {
+  void Finish(const Scan& scan, std::uint64_t keys, Basis basis) EXCLUDES(mu_) {
     MutexLock lock(mu_);
+    basis_ = std::move(basis);
     last_finished_ = scan.number;
     keys_ = keys;
     running_.reset();
@@ -55,6 +72,7 @@ class SharedKeyCount {
   std::uint64_t last_begun_ GUARDED_BY(mu_) = 0;
   std::uint64_t last_finished_ GUARDED_BY(mu_) = 0;
   std::uint64_t keys_ GUARDED_BY(mu_) = 0;  // the result of the scan `last_finished_`
+  Basis basis_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

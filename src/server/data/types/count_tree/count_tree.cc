@@ -178,10 +178,9 @@ void CountTree::EncodeRoot(std::string& out) const {
   out += root.encoded_labels();
 }
 
-std::string CountTree::NodeKey(std::uint64_t id, NodeRecord record) const {
-  std::string key = collection_->KeyOf(Part::kTreeNodes);
-  AppendBigEndian(key, id);
-  key += static_cast<char>(record);
+PartKey CountTree::NodeKey(std::uint64_t id, NodeRecord record) const {
+  PartKey key(collection_->metadata.id, Part::kTreeNodes);
+  key.AppendNumber(id).Append(static_cast<char>(record));
   return key;
 }
 
@@ -189,10 +188,9 @@ Status CountTree::Load(std::uint64_t id, std::uint64_t total, std::size_t height
                        CountNode& node) const {
   std::string labels;
   std::string counts;
-  std::string key = NodeKey(id, NodeRecord::kLabels);
-  ASSIGN_OR_RETURN(const bool has_labels, collection_->records().Get(key, labels));
-  key.back() = static_cast<char>(NodeRecord::kCounts);
-  ASSIGN_OR_RETURN(const bool has_counts, collection_->records().Get(key, counts));
+  Records& records = collection_->records();
+  ASSIGN_OR_RETURN(const bool has_labels, records.Get(NodeKey(id, NodeRecord::kLabels), labels));
+  ASSIGN_OR_RETURN(const bool has_counts, records.Get(NodeKey(id, NodeRecord::kCounts), counts));
   if (has_labels && has_counts && node.Decode(std::move(labels), counts, total, height))
     return OkStatus();
   return collection_->Damaged("a node of its count tree is missing or malformed");

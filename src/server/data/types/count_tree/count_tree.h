@@ -198,7 +198,7 @@ class CountTree {
   CountTree(Collection& collection, Labels labels);
 
   std::size_t HeightAt(std::size_t depth) const { return path_.size() - 1 - depth; }
-  std::string NodeKey(std::uint64_t id, NodeRecord record) const;
+  PartKey NodeKey(std::uint64_t id, NodeRecord record) const;
   Status Load(std::uint64_t id, std::uint64_t total, std::size_t height, CountNode& node) const;
   // Loads the chosen child of the node at `depth` into the path.
   Status Descend(std::size_t depth);

@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kFieldTtlSize = 2 * sizeof(std::uint64_t);
 
 std::string TtlKeyByName(const Collection& collection, std::string_view name) {
-  std::string key = MemberKey(collection, name);
+  std::string key(MemberKey(collection, name));
   key[kPartPrefixSize - 1] = static_cast<char>(Part::kFieldTtls);
   return key;
 }

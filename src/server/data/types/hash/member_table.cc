@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/coding.h"
 #include "base/parse_number.h"
 #include "base/try.h"
@@ -86,7 +87,7 @@ std::optional<std::int64_t> IntegerOfMember(std::string_view name) {
   return ParseCanonicalNumber<std::int64_t>(name);
 }
 
-bool MemberTable::NextPacked(Packed& entry) const {
+inline bool MemberTable::NextPacked(Packed& entry) const {
   std::string_view rest = collection_.metadata.payload;
   rest.remove_prefix(entry.end);
   if (!GetPackedString(rest, entry.name) || !(is_set() || GetPackedString(rest, entry.value)))
@@ -95,8 +96,8 @@ bool MemberTable::NextPacked(Packed& entry) const {
   return true;
 }
 
-Status MemberTable::CheckPackedEnd(const Packed& last, std::uint64_t count) const {
-  if (last.end != collection_.metadata.payload.size())
+Status MemberTable::CheckPackedEnd(std::size_t end, std::uint64_t count) const {
+  if (end != collection_.metadata.payload.size())
     return collection_.Damaged("a packed member is truncated");
   if (count != size()) return collection_.Damaged("its metadata has a wrong count of members");
   return OkStatus();
@@ -107,8 +108,8 @@ Result<std::optional<MemberTable::Packed>> MemberTable::FindPacked(std::string_v
   Packed entry;
   std::uint64_t passed = 0;
   for (; passed < size() && NextPacked(entry); ++passed)
-    if (entry.name == name) return std::optional(entry);
-  RETURN_IF_ERROR(CheckPackedEnd(entry, passed));
+    if (EqualBytes(entry.name, name)) return std::optional(entry);
+  RETURN_IF_ERROR(CheckPackedEnd(entry.end, passed));
   return std::optional<Packed>();
 }
 
@@ -150,7 +151,7 @@ Status MemberTable::VisitPairs(const MemberVisitor& visit) const {
     ASSIGN_OR_RETURN(wants_more, visit(entry.name, entry.value));
   }
   RETURN_IF_ERROR(collection_.records().Spend(visited * kPackedMemberWork));
-  return wants_more ? CheckPackedEnd(entry, visited) : OkStatus();
+  return wants_more ? CheckPackedEnd(entry.end, visited) : OkStatus();
 }
 
 Result<std::uint64_t> MemberTable::Scan(std::uint64_t cursor, std::uint64_t count,
@@ -212,7 +213,7 @@ Result<bool> MemberTable::Put(std::string_view name, std::string_view value) {
   }
   if (collection_.has_body()) {
     RETURN_IF_ERROR(CheckMemberState(collection_));
-    const std::string key = MemberKey(collection_, name);
+    const PartKey key = MemberKey(collection_, name);
     std::string old;
     ASSIGN_OR_RETURN(const bool exists, collection_.records().Get(key, old));
     if (!exists || !is_set()) RETURN_IF_ERROR(collection_.Put(key, value));

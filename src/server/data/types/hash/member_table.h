@@ -28,7 +28,8 @@ std::optional<std::int64_t> IntegerOfMember(std::string_view name);
 
 class MemberTable {
  public:
-  explicit MemberTable(Collection collection) : collection_(std::move(collection)) {}
+  explicit MemberTable(const Collection& collection) : collection_(collection) {}
+  explicit MemberTable(Collection&& collection) : collection_(std::move(collection)) {}
 
   const Collection& collection() const { return collection_; }
   Collection& mutable_collection() { return collection_; }
@@ -81,8 +82,8 @@ class MemberTable {
   bool is_set() const { return collection_.metadata.type == Type::kSet; }
   // Advances `entry` to the next member. Returns false at the end, or if the bytes are malformed.
   bool NextPacked(Packed& entry) const;
-  // Checks that an iteration that ended at `last` has read the whole payload and `count` members.
-  Status CheckPackedEnd(const Packed& last, std::uint64_t count) const;
+  // Checks that an iteration that ended at `end` has read the whole payload and `count` members.
+  Status CheckPackedEnd(std::size_t end, std::uint64_t count) const;
   Result<std::optional<Packed>> FindPacked(std::string_view name) const;
   // Returns the position in the payload at which a new member belongs.
   std::size_t PositionFor(std::string_view name) const;

@@ -18,28 +18,17 @@ constexpr std::uint64_t kLookupsMax = 8;
 // Fewer elements are deleted singly, because many range deletes slow down all readers.
 constexpr std::uint64_t kRangeDeleteMin = Collection::kFewRecords;
 
-// Builds the keys of elements in one buffer.
-class ElementKey {
- public:
-  explicit ElementKey(const Collection& list) : key_(list.KeyOf(Part::kListElements)) {
-    key_.resize(kPartPrefixSize + sizeof(std::uint64_t));
-  }
-
-  // The result is valid until the next call.
-  std::string_view Of(std::uint64_t number) {
-    StoreFixed64(key_.data() + kPartPrefixSize, __builtin_bswap64(number));
-    return key_;
-  }
-
- private:
-  std::string key_;
-};
+PartKey ElementKey(const Collection& list, std::uint64_t number) {
+  PartKey key(list.metadata.id, Part::kListElements);
+  key.AppendNumber(number);
+  return key;
+}
 
 // Reads the elements of runs in one direction.
 class RunReader {
  public:
   RunReader(const Collection& list, ListEnd from, const ListVisitor& visit)
-      : list_(list), is_forward_(from == ListEnd::kLeft), visit_(visit), key_(list) {}
+      : list_(list), is_forward_(from == ListEnd::kLeft), visit_(visit) {}
 
   // Visits the elements of the run, and returns whether the visitor wants more.
   Result<bool> Read(Run run) {
@@ -68,7 +57,8 @@ class RunReader {
   Status LookUp() {
     std::string element;
     for (bool continues = true; continues;) {
-      ASSIGN_OR_RETURN(const bool exists, list_.records().Get(key_.Of(NextNumber()), element));
+      ASSIGN_OR_RETURN(const bool exists,
+                       list_.records().Get(ElementKey(list_, NextNumber()), element));
       if (!exists) break;
       ASSIGN_OR_RETURN(continues, Deliver(element));
     }
@@ -77,8 +67,8 @@ class RunReader {
 
   // The bounds enclose living elements only, so the scan meets no tombstones of earlier pops.
   Status Scan() {
-    const std::string from(key_.Of(unread_.number));
-    const std::string to(key_.Of(unread_.end()));
+    const PartKey from = ElementKey(list_, unread_.number);
+    const PartKey to = ElementKey(list_, unread_.end());
     return list_.records().Scan(from, to, is_forward_ ? ScanOrder::kForward : ScanOrder::kReverse,
                                 [this](const Record& record) -> Result<bool> {
                                   if (!IsNextKey(record.key)) return false;
@@ -89,21 +79,18 @@ class RunReader {
   const Collection& list_;
   const bool is_forward_;
   const ListVisitor& visit_;
-  ElementKey key_;
   Run unread_;
   bool wants_more_ = true;
 };
 
 Status DeleteAsRange(const Collection& list, Run run) {
-  return list.records().DeleteRange(ElementKey(list).Of(run.number),
-                                    ElementKey(list).Of(run.end()));
+  return list.records().DeleteRange(ElementKey(list, run.number), ElementKey(list, run.end()));
 }
 
 Status DeleteRun(const Collection& list, Run run) {
   if (run.count >= kRangeDeleteMin) return DeleteAsRange(list, run);
-  ElementKey key(list);
   for (std::uint64_t number = run.number; number < run.end(); ++number)
-    RETURN_IF_ERROR(list.records().Delete(key.Of(number)));
+    RETURN_IF_ERROR(list.records().Delete(ElementKey(list, number)));
   return OkStatus();
 }
 
@@ -174,10 +161,9 @@ Status Push(Collection& list, ListEnd end, ListElements elements) {
   ListRuns runs(list);
   if (list.metadata.count > 0) RETURN_IF_ERROR(runs.Load());
   ASSIGN_OR_RETURN(const Run added, runs.Push(end, elements.size()));
-  ElementKey key(list);
   for (std::size_t i = 0; i < elements.size(); ++i) {
     const std::uint64_t number = end == ListEnd::kLeft ? added.end() - 1 - i : added.number + i;
-    RETURN_IF_ERROR(list.Put(key.Of(number), elements[i]));
+    RETURN_IF_ERROR(list.Put(ElementKey(list, number), elements[i]));
   }
   return runs.Store();
 }
@@ -186,7 +172,7 @@ Status Insert(Collection& list, std::uint64_t index, std::string_view element) {
   ListRuns runs(list);
   RETURN_IF_ERROR(runs.Load());
   ASSIGN_OR_RETURN(const std::uint64_t number, runs.Insert(index));
-  RETURN_IF_ERROR(list.Put(ElementKey(list).Of(number), element));
+  RETURN_IF_ERROR(list.Put(ElementKey(list, number), element));
   return runs.Store();
 }
 
@@ -194,7 +180,7 @@ Status Set(Collection& list, std::uint64_t index, std::string_view element) {
   ListRuns runs(list);
   RETURN_IF_ERROR(runs.Load());
   ASSIGN_OR_RETURN(const std::uint64_t number, runs.NumberAt(index));
-  return list.Put(ElementKey(list).Of(number), element);
+  return list.Put(ElementKey(list, number), element);
 }
 
 Status Erase(Collection& list, std::span<const ListRange> ranges) {

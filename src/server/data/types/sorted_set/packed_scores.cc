@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/bytes.h"
 #include "base/coding.h"
 #include "base/try.h"
 
@@ -49,8 +50,8 @@ Result<std::vector<std::string_view>> UnpackSortKeys(const Collection& collectio
 
 Result<std::optional<std::string_view>> FindPackedMember(const Collection& collection,
                                                          std::string_view member) {
-  return FindPackedKey(collection,
-                       [&](std::string_view key) { return MemberOfSortKey(key) == member; });
+  return FindPackedKey(
+      collection, [&](std::string_view key) { return EqualBytes(MemberOfSortKey(key), member); });
 }
 
 Status InsertPackedKey(Collection& collection, std::string_view key) {

@@ -90,8 +90,8 @@ Result<bool> PlacedKeys::VisitName(std::string_view key, const NameVisitor& visi
 Result<std::string> PlacedKeys::MemberKeyOf(std::string_view key) {
   ASSIGN_OR_RETURN(const std::string_view reference, ReferenceOf(key));
   return key.size() > kStemSize && reference.size() == kNameDigestSize
-             ? MemberKeyOfDigest(collection_, reference)
-             : MemberKey(collection_, reference);
+             ? std::string(MemberKeyOfDigest(collection_, reference))
+             : std::string(MemberKey(collection_, reference));
 }
 
 Result<int> PlacedKeys::Compare(std::string_view key, std::string_view member) {

@@ -79,10 +79,8 @@ void ScoreIndex::Flush() {
     cache->Put(collection_.metadata.id, std::move(state_));
 }
 
-std::string ScoreIndex::RecordKey(std::string_view key) const {
-  std::string record_key = collection_.KeyOf(Part::kScores);
-  record_key += key;
-  return record_key;
+PartKey ScoreIndex::RecordKey(std::string_view key) const {
+  return {collection_.metadata.id, Part::kScores, key};
 }
 
 std::string ScoreIndex::UpperBound() const {
@@ -99,22 +97,23 @@ std::optional<std::uint64_t> ScoreIndex::CommonScoreCode() const {
 
 template <typename Visitor>
 Status ScoreIndex::ScanKeys(std::string_view from, std::string_view to, ScanOrder order,
-                            const Visitor& visit) const {
+                            std::uint64_t& skips, const Visitor& visit) const {
   const std::string upper_bound = UpperBound();
   from = std::max<std::string_view>(from, lowest_);
   to = std::min<std::string_view>(to, upper_bound);
   if (from >= to) return OkStatus();
-  return collection_.records().Scan(RecordKey(from), RecordKey(to), order,
-                                    [&](const Record& record) -> Result<bool> {
-                                      if (record.key.size() < kPartPrefixSize + kScoreSize)
-                                        return collection_.Damaged("a sort key has no score");
-                                      return visit(record.key.substr(kPartPrefixSize));
-                                    });
+  return collection_.records().ScanAfter(RecordKey(from), RecordKey(to), order, skips,
+                                         [&](const Record& record) -> Result<bool> {
+                                           if (record.key.size() < kPartPrefixSize + kScoreSize)
+                                             return collection_.Damaged("a sort key has no score");
+                                           return visit(record.key.substr(kPartPrefixSize));
+                                         });
 }
 
 Status ScoreIndex::VisitKeys(std::string_view from, std::string_view to, ScanOrder order,
                              const SortKeyVisitor& visit) const {
-  return ScanKeys(from, to, order, visit);
+  std::uint64_t skips = 0;
+  return ScanKeys(from, to, order, skips, visit);
 }
 
 Result<bool> ScoreIndex::Contains(std::string_view key) const {
@@ -128,12 +127,15 @@ Result<std::uint64_t> ScoreIndex::CountBelow(std::string_view key) {
   if (EdgeOf(key) > highest_) return collection_.metadata.count;
   RETURN_IF_ERROR(OpenTree());
   RETURN_IF_ERROR(tree().SeekLabel(key));
-  std::uint64_t below = 0;
-  const std::uint64_t bucket_size = tree().count();
-  RETURN_IF_ERROR(
-      ScanKeys(tree().label(), key, ScanOrder::kForward,
-               [&](std::string_view /*key*/) -> Result<bool> { return ++below < bucket_size; }));
-  below += tree().rank();
+  // The scan must not go beyond the bucket's last key, because many tombstones may follow it.
+  std::uint64_t below = tree().rank() + tree().count() - 1;
+  std::uint64_t skips = tree().count() - 1;
+  RETURN_IF_ERROR(ScanKeys(tree().label(), key, ScanOrder::kForward, skips,
+                           [&](std::string_view /*key*/) -> Result<bool> {
+                             ++below;
+                             return false;
+                           }));
+  below -= skips;
   ShareTree();
   return below;
 }
@@ -162,11 +164,7 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
     skips = tree().rank() + tree().count() - ranks.end;
   }
   std::uint64_t left = ranks.size();
-  RETURN_IF_ERROR(ScanKeys(from, to, order, [&](std::string_view key) -> Result<bool> {
-    if (skips > 0) {
-      --skips;
-      return true;
-    }
+  RETURN_IF_ERROR(ScanKeys(from, to, order, skips, [&](std::string_view key) -> Result<bool> {
     ASSIGN_OR_RETURN(const bool wants_more, visit(key));
     left = wants_more ? left - 1 : 0;
     return left > 0;

@@ -157,11 +157,12 @@ class ScoreIndex {
   PopLookahead& lookahead() { return state_->lookahead; }
   // Leaves the state in the BodyCache after a read, if the records are a snapshot.
   void ShareTree();
-  // Works like VisitKeys, without the cost of a further indirect call for each key.
+  // Works like VisitKeys, without the cost of a further indirect call for each key. See
+  // Records::ScanAfter for `skips`.
   template <typename Visitor>
-  Status ScanKeys(std::string_view from, std::string_view to, ScanOrder order,
+  Status ScanKeys(std::string_view from, std::string_view to, ScanOrder order, std::uint64_t& skips,
                   const Visitor& visit) const;
-  std::string RecordKey(std::string_view key) const;
+  PartKey RecordKey(std::string_view key) const;
   // Returns a key that is greater than all keys of the index, and close to the highest.
   std::string UpperBound() const;
 

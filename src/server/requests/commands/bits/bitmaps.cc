@@ -1,7 +1,6 @@
 // Implements the commands that read, change, count, find and combine the bits of strings.
 // Bit 0 is the most significant bit of the first byte.
 #include <algorithm>
-#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -13,6 +12,7 @@
 
 #include "base/coding.h"
 #include "base/try.h"
+#include "commands/bits/count_ones.h"
 #include "commands/destination.h"
 #include "commands/option_parser.h"
 #include "commands/strings/string_editor.h"
@@ -63,6 +63,7 @@ Status FoldBitmaps(Call& call, std::size_t begin, std::size_t end, Operation ope
   for (std::size_t i = begin; i < end; ++i) {
     ASSIGN_OR_RETURN(const types::String source, OpenString(call, i));
     shortest = std::min<std::size_t>(shortest, source.size());
+    RETURN_IF_ERROR(call.Expect(source.size()));
     RETURN_IF_ERROR(PadBitmap(call, result, source.size()));
     RETURN_IF_ERROR(
         source.Visit(0, source.size(), [&](std::uint64_t offset, std::string_view bytes) {
@@ -196,12 +197,13 @@ Status VisitBits(const types::String& string, IndexSpan span, Visitor visit) {
                       });
 }
 
-std::int64_t CountOnes(std::string_view bytes, IndexSpan span) {
+std::int64_t CountOnesIn(std::string_view bytes, IndexSpan span) {
   std::int64_t count = 0;
   std::size_t at = span.begin;
   for (; at < span.end && at % 8 != 0; ++at) count += BitAt(bytes, at);
-  for (; at + 64 <= span.end; at += 64) count += std::popcount(LoadFixed64(&bytes[at / 8]));
-  for (; at < span.end; ++at) count += BitAt(bytes, at);
+  const std::string_view whole = bytes.substr(at / 8, (span.end - at) / 8);
+  count += static_cast<std::int64_t>(CountOnes(whole));
+  for (at += 8 * whole.size(); at < span.end; ++at) count += BitAt(bytes, at);
   return count;
 }
 
@@ -251,11 +253,13 @@ Status BitCount(Call& call) {
   ASSIGN_OR_RETURN(const types::String string, OpenString(call, 1));
   if (AreCrossed(first, last)) return call.ReplyInteger(0);
   std::int64_t count = 0;
-  RETURN_IF_ERROR(VisitBits(string, SelectBits(string, first, last, unit),
-                            [&](std::size_t /*start*/, std::string_view bytes, IndexSpan part) {
-                              count += CountOnes(bytes, part);
-                              return true;
-                            }));
+  const IndexSpan span = SelectBits(string, first, last, unit);
+  RETURN_IF_ERROR(call.Expect((span.end - span.begin) / 8));
+  RETURN_IF_ERROR(
+      VisitBits(string, span, [&](std::size_t /*start*/, std::string_view bytes, IndexSpan part) {
+        count += CountOnesIn(bytes, part);
+        return true;
+      }));
   return call.ReplyInteger(count);
 }
 

@@ -3,7 +3,6 @@
 
 #include "base/try.h"
 #include "commands/bits/hyperloglog.h"
-#include "commands/strings/string_editor.h"
 #include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -28,22 +27,22 @@ Status StoreSketch(Call& call, Value value) {
 // Runs PFADD on a dense value. Most elements change no register, so it copies the value only when
 // one does.
 Status AddElementsToDense(Call& call, const Value& old) {
-  std::string* changed = nullptr;
+  std::string changed;
   for (std::size_t i = 2; i < call.args.size(); ++i) {
     const HyperLogLog::Observation observation = HyperLogLog::Observe(call.args[i]);
     if (HyperLogLog::Covers(old.bytes, observation)) continue;
-    if (changed == nullptr) {
-      ASSIGN_OR_RETURN(changed, PaddedCopy(call, old, 0));
-    }
-    HyperLogLog::AddToDense(*changed, observation);
+    if (changed.empty()) changed = old.bytes;
+    HyperLogLog::AddToDense(changed, observation);
   }
-  call.reply.Integer(changed != nullptr ? 1 : 0);
-  return changed != nullptr ? StoreSketch(call, {*changed, old.expires_at_ms}) : OkStatus();
+  call.reply.Integer(changed.empty() ? 0 : 1);
+  return changed.empty() ? OkStatus() : StoreSketch(call, {changed, old.expires_at_ms});
 }
 
 Status PfAdd(Call& call) {
   StringReader reader(call);
-  ASSIGN_OR_RETURN(const Found old, reader.Get(1));
+  // The size of the value is no work, because a dense one is read only at a few registers.
+  ASSIGN_OR_RETURN(const Found stored, call.Get(1));
+  ASSIGN_OR_RETURN(const Found old, reader.Resolve(call.args[1], stored));
   if (old) {
     RETURN_IF_ERROR(HyperLogLog::CheckHeader(old->bytes));
     if (HyperLogLog::IsDense(old->bytes)) return AddElementsToDense(call, *old);
@@ -59,16 +58,30 @@ Status PfAdd(Call& call) {
 }
 
 // PFCOUNT is a read, so it uses a count that Redis has cached in the value, but never stores one.
+Result<std::int64_t> CountOneSketch(Call& call, const Value& stored) {
+  RETURN_IF_ERROR(HyperLogLog::CheckHeader(stored.bytes));
+  if (const auto count = HyperLogLog::CachedCount(stored.bytes)) return *count;
+  ResultMemo& memo = call.service.cardinalities;
+  const ResultMemo::Digest digest = memo.DigestOf(stored.bytes);
+  if (const auto count = memo.Find(digest)) return *count;
+  HyperLogLog sketch;
+  RETURN_IF_ERROR(MergeInto(call, sketch, stored));
+  RETURN_IF_ERROR(call.Spend(kAllRegistersWork));
+  const std::int64_t count = sketch.Count();
+  memo.Remember(digest, count);
+  return count;
+}
+
 Status PfCount(Call& call) {
   StringReader reader(call);
+  if (call.args.size() == 2) {
+    ASSIGN_OR_RETURN(const Found stored, reader.Get(1));
+    ASSIGN_OR_RETURN(const std::int64_t count, stored ? CountOneSketch(call, *stored) : 0);
+    return call.ReplyInteger(count);
+  }
   HyperLogLog sketch;
   for (std::size_t i = 1; i < call.args.size(); ++i) {
     ASSIGN_OR_RETURN(const Found stored, reader.Get(i));
-    if (stored && call.args.size() == 2) {
-      RETURN_IF_ERROR(HyperLogLog::CheckHeader(stored->bytes));
-      if (const auto count = HyperLogLog::CachedCount(stored->bytes))
-        return call.ReplyInteger(*count);
-    }
     RETURN_IF_ERROR(MergeInto(call, sketch, stored));
   }
   RETURN_IF_ERROR(call.Spend(kAllRegistersWork));

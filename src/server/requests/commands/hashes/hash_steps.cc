@@ -19,7 +19,7 @@ types::FieldClock FieldClockOf(Call& call) {
 }
 
 Result<types::Hash> OpenHash(Call& call) {
-  ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kHash));
+  ASSIGN_OR_RETURN(types::Collection && collection, call.Open(1, types::Type::kHash));
   return types::Hash::Open(std::move(collection), FieldClockOf(call));
 }
 

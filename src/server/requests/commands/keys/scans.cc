@@ -17,6 +17,7 @@
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/shared_key_count.h"
+#include "types/hash/hash_expiry.h"
 
 namespace beachdb::service {
 namespace {
@@ -176,26 +177,32 @@ Status Scan(Call& call) {
 // null on the sequencer, whose count includes uncommitted writes.
 class CountKeys final : public KeyScan {
  public:
-  CountKeys(std::shared_ptr<Db> db, int database, SharedKeyCount* shared,
+  CountKeys(const std::shared_ptr<Db>& db, int database, SharedKeyCount* shared,
             std::shared_ptr<const SharedKeyCount::Scan> scan)
-      : KeyScan(std::move(db), database, {KeyRange()}, ScanOrder::kForward,
-                types::ScanValues::kSkip),
+      : KeyScan(db, database, {KeyRange()}, ScanOrder::kForward, types::ScanValues::kSkip),
         shared_(shared),
-        scan_(std::move(scan)) {}
+        scan_(std::move(scan)),
+        basis_{db, snapshot().seqno()} {}
 
  private:
-  Result<Step> Visit(Call& /*call*/, const types::Record& /*at*/) override {
+  Result<Step> Visit(Call& /*call*/, const types::Record& at) override {
     ++keys_;
+    const std::uint64_t fields_ms =
+        at.is_metadata ? types::ExpiryOfHash(at.value).all_fields_ms : 0;
+    for (const std::uint64_t expiry_ms : {at.expires_at_ms, fields_ms}) {
+      if (expiry_ms != 0) basis_.first_expiry_ms = std::min(basis_.first_expiry_ms, expiry_ms);
+    }
     return Step::kNext;
   }
   Status Finish(Call& call, std::optional<std::string_view> /*next*/) override {
     // The scan ends early if its client has left.
-    if (shared_ != nullptr && !call.reply_unwanted()) shared_->Finish(*scan_, keys_);
+    if (shared_ != nullptr && !call.reply_unwanted()) shared_->Finish(*scan_, keys_, basis_);
     return call.ReplyInteger(static_cast<std::int64_t>(keys_));
   }
 
   SharedKeyCount* const shared_;
   const std::shared_ptr<const SharedKeyCount::Scan> scan_;
+  SharedKeyCount::Basis basis_;
   std::uint64_t keys_ = 0;
 };
 
@@ -207,6 +214,9 @@ Status DbSize(Call& call) {
   SharedKeyCount& shared =
       (call.pipeline.reads.latest ? shard.latest_counts : shard.stale_counts)[database];
   std::uint64_t first_number = std::exchange(call.pipeline.evaluation.awaited_count, 0);
+  const std::shared_ptr<Db> db = shard.db.Current();
+  if (const auto keys = shared.Unchanged(db, db->GetSnapshot().seqno(), call.now_ms()))
+    return call.ReplyInteger(static_cast<std::int64_t>(*keys));
   if (first_number == 0) first_number = shared.NextNumber();
   const std::uint64_t now = call.service.clock.MonotonicNanos();
   SharedKeyCount::Decision decision = shared.Decide(first_number, now);
@@ -259,7 +269,7 @@ std::span<const CommandRow> ScanCommands() {
         .run = DbSize,
         .flags = kReadsAllKeys | kInMulti},
        {.summary = "Counts the keys of the database.",
-        .cost = "O(n) for n keys; overlapping calls share the work",
+        .cost = "O(n) for n keys; calls share the work if they overlap, or if nothing has changed",
         .flags = kFastRead}},
   };
   return kCommands;

@@ -21,7 +21,7 @@ namespace {
 
 // Returns the list under the key in argument i. It is empty if the key does not exist.
 Result<types::List> OpenList(Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(types::Collection collection, call.Open(i, types::Type::kList));
+  ASSIGN_OR_RETURN(types::Collection && collection, call.Open(i, types::Type::kList));
   return types::List(std::move(collection));
 }
 

@@ -25,8 +25,7 @@ Result<std::string_view> StringReader::Read(const types::String& string, std::ui
                                             std::uint64_t end) {
   const std::uint64_t bytes = end - begin;
   if (string.is_chunked() && bytes > buffer_.capacity()) {
-    // A read that is certain to exceed the work limit ends before it has done that work.
-    if (call_.work() + bytes > call_.work_max()) RETURN_IF_ERROR(call_.Spend(bytes));
+    RETURN_IF_ERROR(call_.Expect(bytes));
     std::string().swap(buffer_);
     RETURN_IF_ERROR(call_.Grow(charge_.emplace(call_.service.memory), bytes));
   }

@@ -67,10 +67,9 @@ UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins&
   return nullptr;
 }
 
-Status CheckCommandRight(const User* user, const CommandSpec& spec) {
+Status CheckRightOfNonAdmin(const User* user, const CommandSpec& spec) {
   if (user == nullptr)
     return spec.has(kBeforeLogin) ? OkStatus() : InvalidArgument("NOAUTH Authentication required.");
-  if (user->admin) return OkStatus();
   if (spec.has(kReadsAllKeys) && user->rules && user->rules->AllowsCommand(spec.name) &&
       !user->May(Right::kRead, "")) {
     return InvalidArgument(fmt::format("NOPERM User {} needs the rule %R~* to run the '{}' command",

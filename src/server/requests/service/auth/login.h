@@ -73,13 +73,16 @@ inline Status CheckRules(const User* user, const CommandSpec& spec, Arguments ar
 }
 // Returns NOAUTH or NOPERM if the user is not allowed to run the command. `user` is null for a
 // client that is not authenticated.
-Status CheckCommandRight(const User* user, const CommandSpec& spec);
+Status CheckRightOfNonAdmin(const User* user, const CommandSpec& spec);
+inline Status CheckCommandRight(const User* user, const CommandSpec& spec) {
+  return user != nullptr && user->admin ? OkStatus() : CheckRightOfNonAdmin(user, spec);
+}
 // Returns NOPERM unless the user is an admin, or has rules that allow the subcommand.
 Status CheckAdminSubcommand(const User& user, const CommandSpec& spec, std::string_view subcommand);
 // Returns NOPERM if the user is not allowed to access `key`, which is argument i of the command.
 inline Status CheckKeyRight(const User& user, const CommandSpec& spec, std::size_t i,
                             std::string_view key) {
-  if (user.rules) return OkStatus();
+  if (user.admin || user.rules) return OkStatus();
   const bool is_first = spec.keys.has_destination ? i == 1 : std::cmp_equal(i, spec.keys.first);
   const bool only_reads =
       spec.has(kScripting) || (is_first ? spec.has(kKeepsSource) : spec.has(kWritesFirstKey));

@@ -11,6 +11,11 @@ std::uint64_t DispatchLoop::BarrierOf(Shard& shard) {
   return barriers_.emplace_back(&shard, shard.log.RequestBarrier()).second;
 }
 
+bool DispatchLoop::MayReadAtOnce(const Service& service) {
+  Shard& shard = service.shard();
+  return service.cluster == nullptr && !stopping_since && shard.log.HasPassed(BarrierOf(shard));
+}
+
 const ShardView* DispatchLoop::View(const Service& service) {
   if (view_ == nullptr) view_ = service.shard_view();
   return view_.get();

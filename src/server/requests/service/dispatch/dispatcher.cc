@@ -8,7 +8,9 @@
 #include "base/mutex.h"
 #include "protocol/reply.h"
 #include "service/errors.h"
+#include "service/evaluator.h"
 #include "service/service.h"
+#include "service/session/session.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -39,6 +41,30 @@ PipelineRef Dispatcher::Begin(PipelineRef pipeline) {
   if (pipeline->next == 0) router_.reset();
   const auto run = runs_.emplace(runs_.end(), context_, std::move(pipeline), std::move(router_));
   return Advance(*run) ? Remove(run) : nullptr;
+}
+
+// A run is needed to examine or drop the replies, and to order them with invalidations.
+bool Dispatcher::MayReadAtOnce(const Pipeline& pipeline) const {
+  return pipeline.route == Route::kRead && pipeline.next == 0 && runs_.empty() &&
+         !pipeline.client.silent && context_.receipts == nullptr &&
+         context_.session.tracking == nullptr &&
+         pipeline.evaluation.work_class == WorkClass::kShort &&
+         !pipeline.evaluation.has_missed_on_reactor;
+}
+
+void Dispatcher::ReadAtOnce(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned,
+                            std::uint64_t now) {
+  Pipeline::Timing& timing = pipeline.timing;
+  timing.sent = context_.loop.now;
+  timing.taken = timing.run = now;
+  timing.slowest = timing.slowest_nanos = 0;
+  timing.explanation.clear();
+  if (evaluator.RunSome(pipeline, planned, context_.replies.tail())) {
+    ++context_.loop.answered;
+    context_.session.NoteAnswered(pipeline, timing.run);
+  } else {
+    pipeline.evaluation.has_missed_on_reactor = pipeline.evaluation.work_class == WorkClass::kShort;
+  }
 }
 
 PipelineRef Dispatcher::OnComplete(const Pipeline& completed) {

@@ -7,6 +7,8 @@
 //   router.h  is the interface through which a sharded cluster divides a run into several parts.
 //             Without sharding, a run has one part.
 //
+// Most reads of a standalone server finish at once, and get no run (see ReadAtOnce).
+//
 // Invariants:
 //   1. Each command gets one reply, unless its client has left or its connection must close.
 //   2. The next run of a pipeline begins only after all parts of the previous one have ended.
@@ -28,6 +30,8 @@
 
 namespace beachdb::service {
 
+class Evaluator;
+
 class Dispatcher {
  public:
   // The arguments must outlive the dispatcher. Its destructor abandons the commands in progress.
@@ -44,6 +48,13 @@ class Dispatcher {
   // Continues the runs that do not wait for another thread. It stops after the first that finishes,
   // so that the caller can account for its replies.
   PipelineRef Poll();
+
+  // Returns whether the pipeline only reads, and needs no run because nothing can make it wait.
+  // REQUIRES: DispatchLoop::MayReadAtOnce is true.
+  bool MayReadAtOnce(const Pipeline& pipeline) const;
+  // Runs a time slice of such a pipeline at the time `now`, and queues its replies. The caller
+  // passes the pipeline to Begin if commands are left. See Evaluator::RunSome for the arguments.
+  void ReadAtOnce(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned, std::uint64_t now);
 
   // Enforces the timeouts, and notices unavailable shards. Returns true if Poll must be called.
   bool Expire();

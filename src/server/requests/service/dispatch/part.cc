@@ -201,7 +201,8 @@ bool Part::RunHere() {
   const bool is_direct = is_own_ && pipeline.route == Route::kRead && !pipeline.client.silent &&
                          context_->receipts == nullptr;
   const Evaluator::Place place{.session = &context_->session, .bodies = &context_->loop.bodies};
-  const bool ran = Evaluator(*pipeline.shard, place)
+  const bool ran = !std::exchange(pipeline.evaluation.has_missed_on_reactor, false) &&
+                   Evaluator(*pipeline.shard, place)
                        .RunSome(pipeline, is_direct ? context_->replies.tail() : pipeline.replies);
   if (is_direct) {
     from_ = pipeline.next;

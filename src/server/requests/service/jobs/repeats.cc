@@ -39,9 +39,18 @@ bool ListsCommand(std::string_view commands, std::string_view name) {
   return false;
 }
 
+// Returns a set of bits that includes that of any part of the text.
+constexpr std::uint64_t BitsOfBytes(std::string_view text) {
+  std::uint64_t bits = 0;
+  for (const unsigned char byte : text) bits |= std::uint64_t{1} << byte % 64;
+  return bits;
+}
+
 // Most writes come here, so this test must be much quicker than the patterns above.
 bool IsNameOfLibrary(std::string_view name) {
-  const auto has = [name](std::string_view part) { return name.find(part) != name.npos; };
+  const auto has = [name, bits = BitsOfBytes(name)](std::string_view part) {
+    return (BitsOfBytes(part) & ~bits) == 0 && name.find(part) != name.npos;
+  };
   return name.starts_with("rq:") || name.ends_with("unacked") || name.ends_with("unacked_index") ||
          name.ends_with("unacked_mutex") || has("celery") || has("_kombu.") || has(":rq:") ||
          has("resque:");

@@ -34,6 +34,18 @@ Error NoSuchCommand(Arguments args) {
                                      EscapeBytes(args[0]), shown));
 }
 
+// Returns the error for an unknown command, or for a wrong number of arguments.
+[[gnu::cold]] Error MalformedRequest(const CommandSpec* spec, Arguments args) {
+  if (spec == nullptr) return NoSuchCommand(args);
+  Error arity = WrongArity(spec->name);
+  if (!spec->is(Special::kExec)) return arity;
+  return InvalidArgument("EXECABORT Transaction discarded because of: " + arity.message());
+}
+
+[[gnu::cold]] Error ErrorAbout(const CommandSpec& spec, const char* form) {
+  return InvalidArgument(fmt::format(fmt::runtime(form), spec.name));
+}
+
 // Returns whether the request is a CONFIG that must run in a turn, because of the stored options.
 bool NeedsTurnForOptions(const Service& service, const CommandSpec& spec, Arguments args) {
   if (service.cluster == nullptr) return SetsStoredOption(spec, args);
@@ -141,12 +153,6 @@ void Session::Reset() {
 
 // ---- users --------------------------------------------------------------------------------------
 
-const UserRef& Session::CurrentUser() {
-  if (login_.generation != service_.users.generation()) [[unlikely]]
-    RefreshLogin();
-  return login_.user;
-}
-
 void Session::RefreshLogin() {
   const UserRef before = login_.generation != 0 ? login_.user : nullptr;
   login_.Refresh(service_.users);
@@ -192,21 +198,14 @@ const std::shared_ptr<FailedLogins>& Session::failed_logins() {
 
 Status Session::Check(const CommandSpec* spec, Arguments args) {
   const User* const user = CurrentUser().get();
-  if (spec == nullptr) return NoSuchCommand(args);
-  if (const Status arity = spec->CheckArity(args); !arity.ok()) {
-    if (!spec->is(Special::kExec)) return arity;
-    return InvalidArgument("EXECABORT Transaction discarded because of: " +
-                           arity.error().message());
-  }
+  if (spec == nullptr || !FitsArity(spec->arity, args)) return MalformedRequest(spec, args);
   RETURN_IF_ERROR(CheckCommandRight(user, *spec));
-  if (spec->has(kServerOnly))
-    return InvalidArgument(fmt::format("only the server itself may run '{}'", spec->name));
+  if (spec->has(kServerOnly)) return ErrorAbout(*spec, "only the server itself may run '{}'");
   RETURN_IF_ERROR(CheckRules(user, *spec, args, KeyForm::kAsSent));
   if (in_subscribed_mode() && !spec->has(kSubscribed)) {
-    return InvalidArgument(
-        fmt::format("Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
-                    "RESET are allowed in this context",
-                    spec->name));
+    return ErrorAbout(*spec,
+                      "Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
+                      "RESET are allowed in this context");
   }
   const KeyIndexes keys = spec->KeysOf(args);
   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
@@ -214,6 +213,7 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
     RETURN_IF_ERROR(CheckKeyRight(*user, *spec, i, args[i]));
   }
   if (transaction_.active()) return transaction_.Check(*spec, args);
+  if (spec->is_plain) return OkStatus();
   if (spec->is(Special::kSelect)) RETURN_IF_ERROR(ParseDatabase(args[1]));
   if (spec->is(Special::kExec)) return InvalidArgument("EXEC without MULTI");
   if (spec->is(Special::kDiscard)) return InvalidArgument("DISCARD without MULTI");
@@ -308,6 +308,22 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   }
   if (database_undecided_ && DependsOnDatabase(spec, args)) return false;
   Status allowed = Check(spec, args);
+  if (!allowed.ok() || !spec->is_plain || HasModes() || !pipeline.HasSpaceFor(args))
+    return AdmitAny(spec, std::move(allowed), request, pipeline);
+  if (!Fit(pipeline, spec->route, spec, request)) return false;
+  Add(*spec, request, pipeline);
+  NoteAdmitted(spec, Admission::kRuns, args, pipeline, pipeline.commands().size() - 1);
+  return true;
+}
+
+bool Session::HasModes() const {
+  return transaction_.active() || in_subscribed_mode() || replies != Replies::kOn ||
+         tracking != nullptr || service_.load.is_running || !service_.monitors->empty();
+}
+
+bool Session::AdmitAny(const CommandSpec* spec, Status allowed, const protocol::Request& request,
+                       Pipeline& pipeline) {
+  const Arguments args = request.args;
   if (service_.load.is_running && allowed.ok() && !WorksDuringLoad(*spec, args)) [[unlikely]] {
     allowed = Error(Code::kBusy, "LOADING Redis is loading the dataset in memory");
     // The client may already have sent a transaction that relies on this watch.
@@ -341,9 +357,6 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   }
   if (route == Route::kPassword) closing = closing || failed_logins()->too_many();
 
-  activity_->NoteCommand(service_.commands, spec, args);
-  if (spec != nullptr)
-    (allowed.ok() ? service_.metrics.Of(*spec).calls : service_.metrics.Of(*spec).rejected).Add();
   const std::size_t index = pipeline.commands().size();
   const bool runs = allowed.ok() && !transaction_.Queues(*spec);
   if (answered_here || !allowed.ok()) {
@@ -354,16 +367,29 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     pipeline.Add({.id = request.id}, {&only, 1});
   } else {
     Add(*spec, request, pipeline);
-    if (spec->has(kPops)) has_popped_ = true;
   }
   if (runs && !service_.monitors->empty() && !needs_preparation)
     ShowToMonitors(*spec, args, pipeline, index + 1);
-  if (runs && audit_ != nullptr) audit_->NoteRequest(*spec, pipeline, index);
-  if (!is_watching() && audit_ != nullptr) audit_->NoteNoWatch();
+  using enum Admission;
+  NoteAdmitted(spec, runs ? kRuns : allowed.ok() ? kQueued : kRejected, args, pipeline, index);
   if (replies == Replies::kSkipNext || tracking != nullptr) AdvanceModes(spec, pipeline);
-  pipeline.closed = pipeline.closed || pipeline.commands().size() >= Pipeline::kCommandsMax ||
-                    pipeline.size() >= Pipeline::kBytesMax;
   return true;
+}
+
+inline void Session::NoteAdmitted(const CommandSpec* spec, Admission admission, Arguments args,
+                                  Pipeline& pipeline, std::size_t index) {
+  activity_->NoteCommand(service_.commands, spec, args);
+  if (spec != nullptr) {
+    auto& counts = service_.metrics.Of(*spec);
+    (admission == Admission::kRejected ? counts.rejected : counts.calls).Add();
+  }
+  if (audit_ != nullptr) {
+    if (admission == Admission::kRuns) audit_->NoteRequest(*spec, pipeline, index);
+    if (!is_watching()) audit_->NoteNoWatch();
+  }
+  if (pipeline.commands().size() >= Pipeline::kCommandsMax ||
+      pipeline.size() >= Pipeline::kBytesMax)
+    pipeline.closed = true;
 }
 
 void Session::AdvanceModes(const CommandSpec* spec, Pipeline& pipeline) {
@@ -435,16 +461,24 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
   }
 }
 
-void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline) {
+inline void Session::Add(const CommandSpec& spec, const protocol::Request& request,
+                         Pipeline& pipeline) {
   Command command{&spec, request.id, database_, buffered || request.buffered};
-  if (spec.is(Special::kReadOnly) || spec.is(Special::kReadWrite))
-    SetStaleReads(spec.is(Special::kReadOnly));
+  if (spec.has(kPops)) has_popped_ = true;
   if (spec.NeedsBarrier()) {
     pipeline.reads.data = true;
     pipeline.reads.bodies = pipeline.reads.bodies || spec.has(kReadsBodies);
     // A stale read after WATCH could miss a write that the watch does not report either.
     pipeline.reads.latest = pipeline.reads.latest || !stale_reads_ || transaction_.is_watching();
   }
+  spec.is_plain ? pipeline.Add(std::move(command), request.args)
+                : AddSpecial(std::move(command), request, pipeline);
+}
+
+void Session::AddSpecial(Command command, const protocol::Request& request, Pipeline& pipeline) {
+  const CommandSpec& spec = *command.spec;
+  if (spec.is(Special::kReadOnly) || spec.is(Special::kReadWrite))
+    SetStaleReads(spec.is(Special::kReadOnly));
   // A follower must first catch up, or it would send invalidations for earlier writes.
   if (!stale_reads_ && StartsTracking(spec, request.args)) pipeline.reads.latest = true;
   // It must also deliver the earlier messages before it takes a new subscriber.

@@ -131,8 +131,22 @@ class Session {
  private:
   // Returns the user after applying any change of the users, or nullptr if the client is not
   // authenticated.
-  const UserRef& CurrentUser();
+  const UserRef& CurrentUser() {
+    if (login_.generation != service_.users.generation()) [[unlikely]]
+      RefreshLogin();
+    return login_.user;
+  }
   void RefreshLogin();
+  // Returns whether the connection or the server is in a state that concerns plain commands too.
+  bool HasModes() const;
+  // Continues Admit for a request of any kind. `allowed` is the result of Check.
+  bool AdmitAny(const CommandSpec* spec, Status allowed, const protocol::Request& request,
+                Pipeline& pipeline);
+  enum class Admission : std::uint8_t { kRuns, kQueued, kRejected };
+  // Counts the request, which has become the pipeline's command `index`, and closes a full
+  // pipeline.
+  void NoteAdmitted(const CommandSpec* spec, Admission admission, Arguments args,
+                    Pipeline& pipeline, std::size_t index);
   // Returns an error if the command must be rejected without running. `spec` is null for an unknown
   // command.
   Status Check(const CommandSpec* spec, Arguments args);
@@ -166,6 +180,7 @@ class Session {
   void AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
                   protocol::Reply& reply);
   void Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline);
+  void AddSpecial(Command command, const protocol::Request& request, Pipeline& pipeline);
 
   Service& service_;
   const std::uint64_t id_;

@@ -64,11 +64,12 @@ bool Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nano
   };
   std::deque<PipelineRef>& short_work = waiting.short_work();
   std::vector<std::size_t> planned;
-  for (std::size_t commands = 0;
-       planned.size() < short_work.size() && commands < kTurnCommandsMax;) {
+  std::size_t commands = 0;
+  while (planned.size() < short_work.size() && commands < kTurnCommandsMax) {
     commands += short_work[planned.size()]->commands().size();
     planned.push_back(evaluator.Plan(*short_work[planned.size()]));
   }
+  writes.Expect(2 * commands);
   for (std::size_t i = 0; i < planned.size() && has_capacity(); ++i) {
     PipelineRef pipeline = std::move(short_work.front());
     short_work.pop_front();
@@ -207,6 +208,7 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   } else if (admitted.ok() && (!shard_.cache->is_on() || if_full == IfCacheIsFull::kWrite ||
                                shard_.cache->Admit(writes, mark))) {
     sync = sync || syncs;
+    writes.DropOverwritten({}, mark);
     return Effect::kWrote;
   }
   writes.Rewind(mark);
@@ -282,7 +284,10 @@ void Proposal::BuildBatch() {
 }
 
 void Proposal::Commit(std::vector<PipelineRef>& answered) {
-  for (const Change& change : writes.changes()) shard_.body_schedule.NoteWrite(change);
+  const std::vector<bool> is_outdated = writes.FindReplacedByMetadata();
+  for (std::size_t i = 0; i < is_outdated.size(); ++i) {
+    if (!is_outdated[i]) shard_.body_schedule.NoteWrite(writes.changes()[i]);
+  }
   // In a cluster, each replica counts the changes when it applies them.
   if (shard_.group == nullptr) service_.metrics.changes.Add(writes_in_batch_);
   service_.metrics.turns.Add();

@@ -34,6 +34,12 @@ class RangeIndex {
     const auto next = starts_.upper_bound(key);
     return next == starts_.begin() ? std::nullopt : std::prev(next)->second;
   }
+  // Returns whether any range overlaps [from, to).
+  bool Overlaps(std::string_view from, std::string_view to) const {
+    const auto next = starts_.upper_bound(from);
+    return (next != starts_.begin() && std::prev(next)->second) ||
+           (next != starts_.end() && next->first < to);
+  }
   // Removes all ranges whose number is `number` or larger.
   void RemoveFrom(std::size_t number) {
     for (; !undo_.empty() && undo_.back().by >= number; undo_.pop_back()) {

@@ -50,8 +50,7 @@ Watches::Table::iterator Watches::TouchEntry(KeyState state, Table::iterator ent
   return TableOf(state).erase(entry);
 }
 
-void Watches::Touch(std::string_view key, Log& log) {
-  if (open_ == 0) return;
+void Watches::TouchWatchersOf(std::string_view key, Log& log) {
   MutexLock lock(mu_);
   for (const KeyState state : {KeyState::kAbsent, KeyState::kPresent}) {
     auto entry = TableOf(state).lower_bound({key, nullptr});

@@ -80,7 +80,9 @@ class Watches {
   // Reports a write, and marks the affected watches so that their EXEC aborts. The first overload
   // handles a write to one key. The second handles a range delete of [from, to), which affects only
   // watched keys that exist. Both record their changes in `log`.
-  void Touch(std::string_view key, Log& log) EXCLUDES(mu_);
+  void Touch(std::string_view key, Log& log) EXCLUDES(mu_) {
+    if (open_ != 0) TouchWatchersOf(key, log);
+  }
   void Touch(std::string_view from, std::string_view to, Log& log) EXCLUDES(mu_);
   void Undo(const Step& step) EXCLUDES(mu_);
   std::uint64_t open() const { return open_; }
@@ -97,6 +99,7 @@ class Watches {
     return state == KeyState::kPresent ? present_ : absent_;
   }
   Table::iterator TouchEntry(KeyState state, Table::iterator entry, Log& log) REQUIRES(mu_);
+  void TouchWatchersOf(std::string_view key, Log& log) EXCLUDES(mu_);
   void End(Watch& watch) EXCLUDES(mu_);
 
   // The number of open watches. While it is 0, a write to a single key does not take the lock.

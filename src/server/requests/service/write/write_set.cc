@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "types/body_keys.h"
 
 namespace beachdb::service {
 namespace {
@@ -12,7 +13,7 @@ bool IsPointChange(const Change& change) { return change.what <= Change::What::k
 
 }  // namespace
 
-Status WriteSet::Reserve(std::size_t bytes) {
+Status WriteSet::ReserveInBudget(std::size_t bytes) {
   const std::size_t needed = reserved_ + bytes;
   if (needed > kFreeBytes + charge_.bytes())
     RETURN_IF_ERROR(charge_.Grow(needed - kFreeBytes - charge_.bytes()));
@@ -61,7 +62,8 @@ std::string_view WriteSet::Keep(std::string_view bytes) {
   return {copy, bytes.copy(copy, bytes.size())};
 }
 
-void WriteSet::Index() {
+void WriteSet::IndexNewChanges() {
+  if (latest_.size() == 0) latest_.Reserve(changes_.capacity());
   for (std::size_t i = latest_.size(); i < changes_.size(); ++i) {
     const Change& change = changes_[i];
     if (change.what == Change::What::kDeleteRange) ranges_.Add(change.key, change.value, i);
@@ -81,24 +83,58 @@ const Change* WriteSet::Find(std::string_view key) {
   return nullptr;
 }
 
-// A key is listed by its first put, and stays listed until that put is undone.
-const WriteSet::OrderedKeys& WriteSet::PutKeys() {
+bool WriteSet::IsFirstOfKey(std::size_t change) const {
+  return IsPointChange(changes_[change]) && latest_.ReplacedBy(change) == KeyIndex::kNone;
+}
+
+// The first bucket takes the keys that belong to no body.
+std::vector<std::uint32_t>& WriteSet::BucketOf(std::string_view key) {
+  constexpr std::size_t kBodyBuckets = 64;
+  if (unordered_.empty()) unordered_.resize(1 + kBodyBuckets);
+  const bool is_of_body =
+      key.size() >= types::kPartPrefixSize && key.starts_with(types::kBodyPrefix);
+  return unordered_[is_of_body ? 1 + Hash64({key.data(), types::kPartPrefixSize}) % kBodyBuckets
+                               : 0];
+}
+
+void WriteSet::SortIntoBuckets() {
   Index();
-  for (; ordered_changes_ < changes_.size(); ++ordered_changes_) {
-    if (changes_[ordered_changes_].what != Change::What::kPut) continue;
-    const std::uint32_t replaced = latest_.ReplacedBy(ordered_changes_);
-    if (replaced != KeyIndex::kNone && changes_[replaced].what == Change::What::kPut) continue;
-    if (ordered_keys_.insert(changes_[ordered_changes_].key).second)
-      first_puts_.push_back(ordered_changes_);
+  for (; sorted_changes_ < changes_.size(); ++sorted_changes_) {
+    if (IsFirstOfKey(sorted_changes_))
+      BucketOf(changes_[sorted_changes_].key)
+          .push_back(static_cast<std::uint32_t>(sorted_changes_));
   }
+}
+
+void WriteSet::Order(std::vector<std::uint32_t>& bucket) {
+  for (const std::uint32_t change : bucket)
+    ordered_keys_.insert(ordered_keys_.end(), changes_[change].key);
+  bucket.clear();
+}
+
+const WriteSet::OrderedKeys& WriteSet::ChangedKeys() {
+  SortIntoBuckets();
+  for (std::vector<std::uint32_t>& bucket : unordered_) Order(bucket);
+  return ordered_keys_;
+}
+
+const WriteSet::OrderedKeys& WriteSet::ChangedKeysOfPart(std::string_view key) {
+  SortIntoBuckets();
+  if (!unordered_.empty()) Order(BucketOf(key));
   return ordered_keys_;
 }
 
 void WriteSet::Rewind(Mark mark) {
   body_cache_.Clear();
-  for (; !first_puts_.empty() && first_puts_.back() >= mark.changes; first_puts_.pop_back())
-    ordered_keys_.erase(changes_[first_puts_.back()].key);
-  ordered_changes_ = std::min(ordered_changes_, mark.changes);
+  while (sorted_changes_ > mark.changes) {
+    if (!IsFirstOfKey(--sorted_changes_)) continue;
+    const std::string_view key = changes_[sorted_changes_].key;
+    if (std::vector<std::uint32_t>& bucket = BucketOf(key); bucket.empty()) {
+      ordered_keys_.erase(key);
+    } else {
+      bucket.pop_back();
+    }
+  }
   while (latest_.size() > mark.changes) latest_.RemoveLast();
   changes_.resize(mark.changes);
   copies_.erase(copies_.lower_bound(mark.changes), copies_.end());
@@ -108,6 +144,15 @@ void WriteSet::Rewind(Mark mark) {
   for (; hooks_.size() > mark.hooks; hooks_.pop_back()) {
     if (hooks_.back().on_rollback) hooks_.back().on_rollback();
   }
+}
+
+std::vector<bool> WriteSet::FindReplacedByMetadata() const {
+  std::vector<bool> replaced(changes_.size());
+  for (std::size_t i = 0; i < latest_.size(); ++i) {
+    if (changes_[i].is_metadata && latest_.ReplacedBy(i) != KeyIndex::kNone)
+      replaced[latest_.ReplacedBy(i)] = true;
+  }
+  return replaced;
 }
 
 // Skips each change that the index shows to be overwritten by a later change. This is safe because

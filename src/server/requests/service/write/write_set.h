@@ -10,6 +10,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <forward_list>
@@ -22,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/hash.h"
 #include "beachdb/write_batch.h"
 #include "service/write/range_index.h"
@@ -51,9 +53,13 @@ class KeyIndex {
     return slots_.empty() ? kNone : slots_[SlotOf(key, hash)];
   }
 
+  void Reserve(std::size_t entries) {
+    if (2 * entries > slots_.size()) Resize(std::bit_ceil(2 * entries));
+  }
   // An entry with an empty key only takes a number.
   void Add(std::string_view key) {
-    if (2 * entries_.size() >= slots_.size()) Grow();
+    constexpr std::size_t kSlotsMin = 64;
+    if (2 * entries_.size() >= slots_.size()) Resize(std::max(kSlotsMin, 4 * slots_.size()));
     entries_.push_back({key, HashOf(key), kNone});
     Link(entries_.size() - 1);
   }
@@ -76,7 +82,7 @@ class KeyIndex {
     const std::size_t mask = slots_.size() - 1;
     std::size_t slot = hash & mask;
     while (slots_[slot] != kNone &&
-           (entries_[slots_[slot]].hash != hash || entries_[slots_[slot]].key != key))
+           (entries_[slots_[slot]].hash != hash || !EqualBytes(entries_[slots_[slot]].key, key)))
       slot = (slot + 1) & mask;
     return slot;
   }
@@ -86,9 +92,8 @@ class KeyIndex {
     entry.replaced =
         std::exchange(slots_[SlotOf(entry.key, entry.hash)], static_cast<std::uint32_t>(i));
   }
-  void Grow() {
-    constexpr std::size_t kSlotsMin = 64;
-    slots_.assign(std::max(kSlotsMin, 4 * slots_.size()), kNone);
+  void Resize(std::size_t slots) {
+    slots_.assign(slots, kNone);
     entries_.reserve(slots_.size() / 2);
     for (std::size_t i = 0; i < entries_.size(); ++i) Link(i);
   }
@@ -144,7 +149,13 @@ class WriteSet {
   // Counts `bytes` that the caller is about to allocate against the memory budget, or returns
   // an error if they do not fit. The first kFreeBytes of each WriteSet are not counted, and so are
   // never refused. A command uses Call::Reserve.
-  Status Reserve(std::size_t bytes);
+  Status Reserve(std::size_t bytes) {
+    if (reserved_ + bytes > kFreeBytes) return ReserveInBudget(bytes);
+    reserved_ += bytes;
+    return OkStatus();
+  }
+  // Allocates space for about this many changes, so that the list and its index need not grow.
+  void Expect(std::size_t changes) { changes_.reserve(changes); }
   static constexpr std::size_t kFreeBytes = 8u << 20;
   std::size_t reserved() const { return reserved_; }
   void AddHook(Hook hook) { hooks_.push_back(std::move(hook)); }
@@ -171,10 +182,16 @@ class WriteSet {
   // caller must then read the database.
   const Change* Find(std::string_view key);
 
-  // Returns the keys that this write set has put, in order, for scans (see merged_scan.h). A later
-  // change may have deleted such a key again.
+  // The next three functions are for scans (see merged_scan.h). The first returns the keys that
+  // this write set has put or deleted, in order. The second may omit those that are not in the same
+  // part of a body as `key`, and so saves sorting them.
   using OrderedKeys = std::pmr::set<std::string_view>;
-  const OrderedKeys& PutKeys();
+  const OrderedKeys& ChangedKeys();
+  const OrderedKeys& ChangedKeysOfPart(std::string_view key);
+  bool DeletesRangeIn(std::string_view from, std::string_view to) {
+    Index();
+    return ranges_.Overlaps(from, to);
+  }
   // Returns the state of collections that commands have left for later ones. Add and Rewind drop
   // the state that they invalidate.
   types::BodyCache& body_cache() { return body_cache_; }
@@ -189,6 +206,8 @@ class WriteSet {
   // Returns the total size of all changes that were added, including those undone by Rewind, but
   // without the values that DropOverwritten has freed.
   std::size_t bytes() const { return bytes_; }
+  // Returns, for each change, whether the next change of its key is known to write metadata.
+  std::vector<bool> FindReplacedByMetadata() const;
   // Appends the puts, deletes and range deletes to `batch`.
   Status WriteTo(WriteBatch& batch) const;
 
@@ -201,7 +220,15 @@ class WriteSet {
   std::uint64_t cache_bytes = 0;  // see BoundedCache::Admit
 
  private:
-  void Index();
+  void Index() {
+    if (latest_.size() < changes_.size()) IndexNewChanges();
+  }
+  void IndexNewChanges();
+  bool IsFirstOfKey(std::size_t change) const;
+  std::vector<std::uint32_t>& BucketOf(std::string_view key);
+  void SortIntoBuckets();
+  void Order(std::vector<std::uint32_t>& bucket);
+  Status ReserveInBudget(std::size_t bytes);
 
   Watches& watches_;
   Watches::Log watch_log_;
@@ -216,10 +243,11 @@ class WriteSet {
   // The indexes for Find are built lazily, and cover only the first latest_.size() changes.
   KeyIndex latest_;
   RangeIndex ranges_;
-  // This index is built by the first scan, and covers the first ordered_changes_ changes.
+  // The first change of each key among the first sorted_changes_ ones is either in ordered_keys_,
+  // or waits in the bucket of unordered_ for its part until a scan needs it.
   OrderedKeys ordered_keys_{&small_objects_};
-  std::size_t ordered_changes_ = 0;
-  std::vector<std::size_t> first_puts_;  // the changes that have added a key to ordered_keys_
+  std::vector<std::vector<std::uint32_t>> unordered_;
+  std::size_t sorted_changes_ = 0;
   types::BodyCache body_cache_;
 };
 

@@ -235,16 +235,25 @@ TEST_F(WriteSetTest, TheStateOfABodyIsDroppedByItsWritesAndByARewind) {
   EXPECT_NE(cache.Take(1), nullptr);
 }
 
-TEST_F(WriteSetTest, AKeyIsOrderedFromItsFirstPutUntilThatIsUndone) {
+TEST_F(WriteSetTest, AKeyIsOrderedFromItsFirstChangeUntilThatIsUndone) {
   writes.Add({What::kDelete, "a"});
-  EXPECT_TRUE(writes.PutKeys().empty());
-  writes.Add({What::kPut, "a"});
   const WriteSet::Mark mark = writes.mark();
-  for (const What what : {What::kDelete, What::kPut}) writes.Add({what, "a"});
+  for (const What what : {What::kPut, What::kDelete}) writes.Add({what, "a"});
   writes.Add({What::kPut, "b"});
-  EXPECT_EQ(writes.PutKeys(), (WriteSet::OrderedKeys{"a", "b"}));
+  EXPECT_EQ(writes.ChangedKeys(), (WriteSet::OrderedKeys{"a", "b"}));
   writes.Rewind(mark);
-  EXPECT_EQ(writes.PutKeys(), (WriteSet::OrderedKeys{"a"}));
+  EXPECT_EQ(writes.ChangedKeys(), (WriteSet::OrderedKeys{"a"}));
+}
+
+TEST_F(WriteSetTest, TheScanOfAPartDoesNotSortTheKeysOfClients) {
+  const std::string member(types::PartKey(7, types::Part::kMembers, "name"));
+  writes.Add({What::kPut, member});
+  const WriteSet::Mark mark = writes.mark();
+  writes.Add({What::kPut, "a"});
+  EXPECT_EQ(writes.ChangedKeysOfPart(member), (WriteSet::OrderedKeys{member}));
+  writes.Rewind(mark);
+  writes.Add({What::kPut, "b"});
+  EXPECT_EQ(writes.ChangedKeys(), (WriteSet::OrderedKeys{"b", member}));
 }
 
 TEST_F(WriteSetTest, OnlyMemoryBeyondTheFreeAllowanceIsCharged) {
