@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <cstring>
 #include <string_view>
 
@@ -26,6 +27,12 @@ inline bool EqualBytes(std::string_view a, std::string_view b) {
     if (LoadFixed64(a.data() + i) != LoadFixed64(b.data() + i)) return false;
   }
   return true;
+}
+
+// Returns whether `a` sorts before `b`. It is fastest if they differ in their first 8 bytes.
+inline bool BytesLess(std::string_view a, std::string_view b) {
+  const std::uint64_t a_prefix = KeyPrefix64(a), b_prefix = KeyPrefix64(b);
+  return a_prefix != b_prefix ? a_prefix < b_prefix : a < b;
 }
 
 // Copies `from` to `to` in 8-byte words. The last word may overlap the previous one.

@@ -80,7 +80,8 @@ Stats Engine::GetStats() const {
   stats.memtable_bytes = tree_->MemTableBytes();
   stats.memtables_waiting = tree_->waiting();
   stats.table_memory_bytes = tables_->memory_usage();
-  stats.block_cache_bytes = context_.blocks.block_bytes();
+  stats.block_cache_bytes =
+      context_.blocks.block_bytes() + (observer_ != nullptr ? observer_->memory_usage() : 0);
   stats.memory_budget = context_.blocks.budget();
   stats.snapshots = context_.snapshots.count();
   stats.oldest_snapshot_seqno = context_.snapshots.oldest();

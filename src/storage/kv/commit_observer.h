@@ -1,6 +1,7 @@
 // The interface through which a cache in a higher layer follows the writes of an engine.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -17,6 +18,8 @@ class CommitObserver {
   virtual void OnIngest(std::uint64_t last_seqno) = 0;
   // Is called after the memory budget has changed.
   virtual void OnBudgetChange() = 0;
+  // Returns the bytes that the cache uses, which the statistics count as part of the block cache.
+  virtual std::size_t memory_usage() const = 0;
 };
 
 }  // namespace beachdb

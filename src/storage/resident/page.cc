@@ -26,105 +26,130 @@ PageRef Page::New(PageMemory& memory, std::string_view from, std::string_view to
   CHECK(records.size() < kRecordsMax && from.size() >= kPagedPartSize);
   PageRef page(new Page(memory));
   page->valid_from_ = valid_from;
-  page->from_size_ = static_cast<std::uint32_t>(from.size());
-  page->to_size_ = static_cast<std::uint32_t>(to.size());
-  const auto shared = static_cast<std::size_t>(std::ranges::mismatch(from, to).in1 - from.begin());
-  page->shared_size_ = static_cast<std::uint32_t>(std::max(shared, kPagedPartSize));
   std::size_t bytes = from.size() + to.size();
   for (const PageRecord& record : records) bytes += StoredSize(record);
-  page->bytes_.reserve(bytes);
-  page->bytes_.append(from).append(to);
-  for (const PageRecord& record : records) page->slots_[page->size_++] = page->Store(record);
-  page->Account();
+  page->bytes_ = std::make_unique_for_overwrite<char[]>(bytes);
+  page->SetCapacity(bytes);
+  page->from_size_ = static_cast<std::uint16_t>(from.copy(page->bytes_.get(), from.size()));
+  page->to_size_ = static_cast<std::uint16_t>(to.copy(&page->bytes_[from.size()], to.size()));
+  page->used_bytes_ = page->from_size_ + page->to_size_;
+  for (const PageRecord& record : records) page->offsets_[page->size_++] = page->Store(record);
+  if (!records.empty()) page->ShareStartOf(TailOf(records.front().key), TailOf(records.back().key));
   return page;
 }
 
-Page::~Page() { memory_.Add(-accounted_); }
+Page::~Page() { SetCapacity(0); }
 
-void Page::Account() {
-  constexpr std::size_t kBookkeepingBytes = 192;  // in the allocator, and in the list of pages
-  const auto bytes =
-      static_cast<std::int64_t>(sizeof *this + bytes_.capacity() + kBookkeepingBytes);
-  memory_.Add(bytes - std::exchange(accounted_, bytes));
+void Page::SetCapacity(std::size_t capacity) {
+  CHECK(capacity <= UINT16_MAX);
+  const auto memory_with = [](std::size_t bytes) {
+    constexpr std::size_t kBookkeepingBytes = 192;  // in the allocator, and in the list of pages
+    return static_cast<std::int64_t>(bytes == 0 ? 0 : sizeof(Page) + bytes + kBookkeepingBytes);
+  };
+  memory_.Add(memory_with(capacity) - memory_with(capacity_));
+  capacity_ = static_cast<std::uint32_t>(capacity);
 }
 
 void Page::Prefetch() const {
   constexpr std::size_t kCacheLineBytes = 64;
-  constexpr std::size_t kUsualBytes = sizeof *this - (kRecordsMax - kNewRecordsMax) * sizeof(Slot);
-  for (std::size_t offset = 0; offset < kUsualBytes; offset += kCacheLineBytes)
-    __builtin_prefetch(reinterpret_cast<const char*>(this) + offset);
+  const auto prefetch = [](const void* begin, const void* end) {
+    for (const auto* at = static_cast<const char*>(begin); at < end; at += kCacheLineBytes)
+      __builtin_prefetch(at);
+  };
+  prefetch(this, &heads_[kNewRecordsMax]);
+  prefetch(offsets_.data(), &offsets_[kNewRecordsMax]);
+}
+
+void Page::PrefetchRecordOf(std::string_view wanted) const {
+  if (TailOf(wanted).size() < shared_size_) return;
+  const std::size_t i = CountLess<std::uint32_t>({heads_.data(), size_}, HeadOf(wanted));
+  if (i < size_ && heads_[i] == HeadOf(wanted)) PrefetchRecord(i);
 }
 
 void Page::AppendTo(std::vector<PageRecord>& records) const {
   records.reserve(records.size() + size_);
-  for (std::size_t i = 0; i < size_; ++i) records.push_back((*this)[i]);
+  for (std::size_t i = 0; i < size_; ++i) records.push_back({key(i), value(i)});
 }
 
-std::size_t Page::CountBelow(std::string_view key) const {
-  const std::uint32_t head = HeadOf(key);
-  const Slot* const found = std::partition_point(
-      slots_.data(), slots_.data() + size_,
-      [&](Slot slot) { return slot.head != head ? slot.head < head : RecordOf(slot).key < key; });
-  return static_cast<std::size_t>(found - slots_.data());
-}
-
-std::optional<std::string_view> Page::Get(std::string_view key) const {
-  const std::size_t i = CountBelow(key);
-  if (i == size_ || slots_[i].head != HeadOf(key)) return std::nullopt;
-  const PageRecord record = (*this)[i];
-  return EqualBytes(record.key, key) ? std::optional(record.value) : std::nullopt;
-}
-
-Page::Slot Page::Store(const PageRecord& record) {
-  const Slot slot{HeadOf(record.key), static_cast<std::uint32_t>(bytes_.size())};
-  char sizes[kSizesBytes];
-  StoreFixed16(sizes, static_cast<std::uint16_t>(record.key.size()));
-  StoreFixed16(sizes + sizeof(std::uint16_t), static_cast<std::uint16_t>(record.value.size()));
-  bytes_.append(sizes, sizeof sizes).append(record.key).append(record.value);
-  record_bytes_ += static_cast<std::uint32_t>(StoredSize(record));
-  return slot;
-}
-
-void Page::Compact(std::size_t more) {
-  const std::size_t needed = from_size_ + to_size_ + record_bytes_ + more;
-  std::string compacted;
-  compacted.reserve(needed + needed / 2);
-  compacted.append(from()).append(to());
-  for (Slot& slot : std::span(slots_).first(size_)) {
-    const std::string_view stored(bytes_.data() + slot.offset, StoredSize(RecordOf(slot)));
-    slot.offset = static_cast<std::uint32_t>(compacted.size());
-    compacted.append(stored);
+Page::Place Page::Search(std::string_view wanted) const {
+  const std::string_view start = TailOf(wanted).substr(0, shared_size_);
+  if (!EqualBytes(start, shared())) return {start < shared() ? 0 : size(), false};
+  const std::uint32_t head = HeadOf(wanted);
+  std::size_t first = CountLess<std::uint32_t>({heads_.data(), size_}, head);
+  std::size_t end = first;
+  while (end < size_ && heads_[end] == head) ++end;
+  while (first < end) {
+    const std::size_t middle = (first + end) / 2;
+    if (EqualBytes(key(middle), wanted)) return {middle, true};
+    key(middle) < wanted ? first = middle + 1 : end = middle;
   }
-  bytes_.swap(compacted);
-  Account();
+  return {first, false};
+}
+
+void Page::ShareStartOf(std::string_view tail, std::string_view other) {
+  tail = tail.substr(0, shared_.size());
+  const auto size = std::ranges::mismatch(tail, other).in1 - tail.begin();
+  shared_size_ = static_cast<std::uint16_t>(tail.copy(shared_.data(), size));
+  for (std::size_t i = 0; i < size_; ++i) heads_[i] = HeadOf(key(i));
+}
+
+std::uint16_t Page::Store(const PageRecord& record) {
+  char* const stored = &bytes_[used_bytes_];
+  StoreFixed16(stored, static_cast<std::uint16_t>(record.key.size()));
+  StoreFixed16(stored + sizeof(std::uint16_t), static_cast<std::uint16_t>(record.value.size()));
+  record.key.copy(stored + kSizesBytes, record.key.size());
+  record.value.copy(stored + kSizesBytes + record.key.size(), record.value.size());
+  const auto size = static_cast<std::uint32_t>(StoredSize(record));
+  record_bytes_ += size;
+  return static_cast<std::uint16_t>(std::exchange(used_bytes_, used_bytes_ + size));
+}
+
+void Page::Reallocate(std::size_t capacity) {
+  auto moved = std::make_unique_for_overwrite<char[]>(capacity);
+  std::size_t used = from_size_ + to_size_;
+  std::copy_n(bytes_.get(), used, moved.get());
+  for (std::size_t i = 0; i < size_; ++i) {
+    const std::size_t size = StoredSize({key(i), value(i)});
+    std::copy_n(StoredAt(i), size, &moved[used]);
+    offsets_[i] = static_cast<std::uint16_t>(std::exchange(used, used + size));
+  }
+  bytes_ = std::move(moved);
+  used_bytes_ = static_cast<std::uint32_t>(used);
+  SetCapacity(capacity);
 }
 
 void Page::Put(const PageRecord& record, std::uint64_t seqno) {
   valid_from_ = seqno;
-  const std::size_t i = CountBelow(record.key);
-  const PageRecord old =
-      i < size_ && slots_[i].head == HeadOf(record.key) ? (*this)[i] : PageRecord();
-  const bool exists = EqualBytes(old.key, record.key);
-  if (exists && old.value.size() == record.value.size()) {
-    record.value.copy(bytes_.data() + (old.value.data() - bytes_.data()), record.value.size());
+  const auto [i, exists] = Search(record.key);
+  if (exists && value(i).size() == record.value.size()) {
+    record.value.copy(&bytes_[offsets_[i] + kSizesBytes] + record.key.size(), record.value.size());
     return;
   }
-  if (bytes_.size() + StoredSize(record) > bytes_.capacity()) Compact(StoredSize(record));
-  if (exists) {
-    record_bytes_ -= static_cast<std::uint32_t>(StoredSize(old));
-  } else {
-    std::copy_backward(slots_.data() + i, slots_.data() + size_, slots_.data() + size_ + 1);
-    ++size_;
+  if (used_bytes_ + StoredSize(record) > capacity_) {
+    const std::size_t needed = from_size_ + to_size_ + record_bytes_ + StoredSize(record);
+    Reallocate(needed + needed / 2);
   }
-  slots_[i] = Store(record);
+  if (exists) {
+    record_bytes_ -= static_cast<std::uint32_t>(StoredSize({key(i), value(i)}));
+    offsets_[i] = Store(record);
+    return;
+  }
+  if (const std::string_view tail = TailOf(record.key); size_ == 0 || !tail.starts_with(shared()))
+    ShareStartOf(tail, size_ == 0 ? tail : shared());
+  std::copy_backward(heads_.data() + i, heads_.data() + size_, heads_.data() + size_ + 1);
+  std::copy_backward(offsets_.data() + i, offsets_.data() + size_, offsets_.data() + size_ + 1);
+  heads_[i] = HeadOf(record.key);
+  offsets_[i] = Store(record);
+  ++size_;
 }
 
-void Page::Delete(std::string_view key, std::uint64_t seqno) {
-  const std::size_t i = CountBelow(key);
-  if (i == size_ || !EqualBytes((*this)[i].key, key)) return;
+void Page::Delete(std::string_view deleted, std::uint64_t seqno) {
+  const auto [i, exists] = Search(deleted);
+  if (!exists) return;
   valid_from_ = seqno;
-  record_bytes_ -= static_cast<std::uint32_t>(StoredSize((*this)[i]));
-  std::copy(slots_.data() + i + 1, slots_.data() + size_, slots_.data() + i);
+  record_bytes_ -= static_cast<std::uint32_t>(StoredSize({key(i), value(i)}));
+  std::copy(heads_.data() + i + 1, heads_.data() + size_, heads_.data() + i);
+  std::copy(offsets_.data() + i + 1, offsets_.data() + size_, offsets_.data() + i);
   --size_;
 }
 

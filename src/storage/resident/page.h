@@ -12,7 +12,6 @@
 #include <memory>
 #include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -44,6 +43,16 @@ class PageMemory {
   BlockCache& budget_;
   std::atomic<std::int64_t> used_{0};
 };
+
+// Returns how many of the sorted numbers are less than `number`. The search does not branch on the
+// numbers, because the processor would mispredict half of those branches.
+template <typename Number>
+std::size_t CountLess(std::span<const Number> sorted, Number number) {
+  std::size_t first = 0;
+  for (std::size_t left = sorted.size(); left > 0; left /= 2)
+    first += (left - left / 2) & -static_cast<std::size_t>(sorted[first + left / 2] < number);
+  return first;
+}
 
 struct PageRecord {
   std::string_view key;
@@ -81,22 +90,35 @@ class Page {
     return Ref(this);
   }
   bool is_shared() const { return references_.load(std::memory_order_acquire) > 1; }
-  // Starts to load the memory that a search reads first.
+  // These functions start to load memory: what a search reads first, the record that the search for
+  // a key then reads, and record i.
   void Prefetch() const;
+  void PrefetchRecordOf(std::string_view key) const;
+  void PrefetchRecord(std::size_t i) const { __builtin_prefetch(StoredAt(i)); }
 
-  std::string_view from() const { return {bytes_.data(), from_size_}; }
-  std::string_view to() const { return {bytes_.data() + from_size_, to_size_}; }
+  std::string_view from() const { return {bytes_.get(), from_size_}; }
+  std::string_view to() const { return {bytes_.get() + from_size_, to_size_}; }
   // Returns the lowest sequence number at which the database is known to have these records.
   std::uint64_t valid_from() const { return valid_from_; }
   std::size_t size() const { return size_; }
   std::size_t record_bytes() const { return record_bytes_; }
-  PageRecord operator[](std::size_t i) const { return RecordOf(slots_[i]); }
+  std::string_view key(std::size_t i) const {
+    return {StoredAt(i) + kSizesBytes, LoadFixed16(StoredAt(i))};
+  }
+  std::string_view value(std::size_t i) const {
+    return {key(i).data() + key(i).size(), LoadFixed16(StoredAt(i) + sizeof(std::uint16_t))};
+  }
   void AppendTo(std::vector<PageRecord>& records) const;
 
-  // REQUIRES for the next four functions: from() <= key < to().
-  // Returns the number of records before `key`.
-  std::size_t CountBelow(std::string_view key) const;
-  std::optional<std::string_view> Get(std::string_view key) const;
+  // Returns the number of records before `key`. REQUIRES: the key belongs to the page's part, or is
+  // the first key after that part.
+  std::size_t CountBelow(std::string_view key) const { return Search(key).index; }
+  // REQUIRES for the next three functions: from() <= key < to().
+  std::optional<std::string_view> Get(std::string_view key) const {
+    const Place place = Search(key);
+    if (!place.exists) return std::nullopt;
+    return value(place.index);
+  }
   // Apply a write with this sequence number. Put requires Fits(record) and size() < kRecordsMax.
   void Put(const PageRecord& record, std::uint64_t seqno);
   void Delete(std::string_view key, std::uint64_t seqno);
@@ -104,40 +126,50 @@ class Page {
  private:
   // A stored record is the sizes of its key and value in two bytes each, the key, and the value.
   static constexpr std::size_t kSizesBytes = 2 * sizeof(std::uint16_t);
-  struct Slot {
-    std::uint32_t head;  // the first bytes of the key in which the keys of this page can differ
-    std::uint32_t offset;
+  struct Place {
+    std::size_t index;
+    bool exists;
   };
 
+  // NOLINTNEXTLINE(*-member-init): the arrays are valid only up to their sizes.
   explicit Page(PageMemory& memory) : memory_(memory) {}
   ~Page();
 
   static std::size_t StoredSize(const PageRecord& record) {
     return kSizesBytes + record.key.size() + record.value.size();
   }
-  PageRecord RecordOf(Slot slot) const {
-    const char* const sizes = bytes_.data() + slot.offset;
-    const std::string_view key(sizes + kSizesBytes, LoadFixed16(sizes));
-    return {key, {key.data() + key.size(), LoadFixed16(sizes + sizeof(std::uint16_t))}};
+  // Returns the key from the letter of its part on.
+  static std::string_view TailOf(std::string_view key) { return key.substr(kPagedPartSize - 1); }
+  const char* StoredAt(std::size_t i) const { return bytes_.get() + offsets_[i]; }
+  std::string_view shared() const { return {shared_.data(), shared_size_}; }
+  // REQUIRES: the key's tail starts with shared().
+  std::uint32_t HeadOf(std::string_view key) const {
+    return KeyPrefix32(TailOf(key).substr(shared_size_));
   }
-  std::uint32_t HeadOf(std::string_view key) const { return KeyPrefix32(key.substr(shared_size_)); }
-  // Stores the record at the end of bytes_, which must have the capacity for it.
-  Slot Store(const PageRecord& record);
-  // Moves the records to a new buffer without unused bytes, which has space for `more` bytes.
-  void Compact(std::size_t more);
-  void Account();
+  Place Search(std::string_view key) const;
+  // Sets shared() to the common start of these two tails, and computes the heads again.
+  void ShareStartOf(std::string_view tail, std::string_view other);
+  // Stores the record at the end of bytes_, which must have space for it, and returns its offset.
+  std::uint16_t Store(const PageRecord& record);
+  // Moves the bounds and the records to a new buffer of this size, without the unused bytes.
+  void Reallocate(std::size_t capacity);
+  void SetCapacity(std::size_t capacity);
 
   std::atomic<std::uint32_t> references_{1};
-  std::uint32_t size_ = 0;
+  std::uint16_t size_ = 0;
+  std::uint16_t shared_size_ = 0;
   std::uint64_t valid_from_ = 0;
-  std::string bytes_;  // the two bounds, and then the records in any order
-  std::uint32_t from_size_ = 0;
-  std::uint32_t to_size_ = 0;
-  std::uint32_t shared_size_ = 0;  // of the prefix that all keys in the range have
+  std::unique_ptr<char[]> bytes_;  // the two bounds, and then the records in any order
+  std::array<char, 40> shared_;    // the start that the tails of all keys have in common
+  std::uint16_t from_size_ = 0;
+  std::uint16_t to_size_ = 0;
   std::uint32_t record_bytes_ = 0;
+  std::uint32_t used_bytes_ = 0;
+  std::uint32_t capacity_ = 0;
   PageMemory& memory_;
-  std::int64_t accounted_ = 0;
-  std::array<Slot, kRecordsMax> slots_;
+  // For each record in key order, the four bytes of its key after shared(), and its offset.
+  std::array<std::uint32_t, kRecordsMax> heads_;
+  std::array<std::uint16_t, kRecordsMax> offsets_;
 };
 using PageRef = Page::Ref;
 

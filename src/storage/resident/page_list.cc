@@ -1,10 +1,17 @@
 #include "resident/page_list.h"
 
 #include <algorithm>
-#include <span>
+#include <array>
 #include <utility>
 
 namespace beachdb {
+namespace {
+
+std::uint64_t StartOf(std::uint8_t part, std::uint64_t head) {
+  return std::uint64_t{part} << 56 | head >> 8;
+}
+
+}  // namespace
 
 PagePosition::PagePosition(std::string_view in_part, std::string_view at, ScanOrder direction)
     : part_prefix(in_part.substr(0, kPagedPartSize)),
@@ -20,12 +27,16 @@ PageList::Entry::Entry(PageRef listed)
       part(PagePosition(page->from()).part()) {}
 
 std::size_t PageList::CountBefore(const PagePosition& position) const {
-  const auto after = std::ranges::partition_point(entries_, [&](const Entry& entry) {
-    if (entry.part != position.part()) return entry.part < position.part();
+  const std::uint64_t start = StartOf(position.part(), position.head);
+  const std::size_t first = CountLess<std::uint64_t>(starts_, start);
+  if (first == starts_.size() || starts_[first] != start) return first;
+  const std::span tied = std::span(entries_).subspan(
+      first, CountLess<std::uint64_t>(std::span(starts_).subspan(first), start + 1));
+  const auto after = std::ranges::partition_point(tied, [&](const Entry& entry) {
     return entry.from_head != position.head ? entry.from_head < position.head
                                             : position.IsAfter(entry.page->from());
   });
-  return static_cast<std::size_t>(after - entries_.begin());
+  return first + static_cast<std::size_t>(after - tied.begin());
 }
 
 PageList::Entry* PageList::Find(const PagePosition& position) {
@@ -43,6 +54,14 @@ Page* PageList::Read(const PagePosition& position) {
   entry->was_read = true;
   entry->unread_writes = 0;
   return entry->page.get();
+}
+
+void PageList::Prefetch(std::span<const std::string_view> keys) {
+  std::array<const Entry*, kPrefetchMax> found = {};
+  for (std::size_t i = 0; i < keys.size(); ++i) found[i] = Find(PagePosition(keys[i]));
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (found[i] != nullptr) found[i]->page->PrefetchRecordOf(keys[i]);
+  }
 }
 
 PageGap PageList::GapAt(const PageList* list, const PagePosition& position) {
@@ -64,13 +83,27 @@ void PageList::Add(PageRef page) {
   }
   const std::size_t i = CountBefore(PagePosition(page->from(), page->to(), ScanOrder::kReverse));
   if (i > 0 && entries_[i - 1].page->to() > page->from()) return;
-  entries_.emplace(entries_.begin() + static_cast<std::ptrdiff_t>(i), std::move(page));
+  Insert(i, Entry(std::move(page)));
   JoinWithNeighbors(i);
 }
 
-void PageList::Erase(std::size_t i) {
-  entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(i));
-  if (entries_.capacity() > 4 * entries_.size()) entries_.shrink_to_fit();
+void PageList::Insert(std::size_t i, Entry entry) {
+  const auto at = static_cast<std::ptrdiff_t>(i);
+  const std::uint64_t start = StartOf(entry.part, entry.from_head);
+  // The second insertion must not fail for lack of memory.
+  if (starts_.size() == starts_.capacity()) starts_.reserve(2 * starts_.size() + 1);
+  entries_.insert(entries_.begin() + at, std::move(entry));
+  starts_.insert(starts_.begin() + at, start);
+}
+
+void PageList::Erase(std::size_t i, std::size_t count) {
+  const auto erase_from = [i, count](auto& vector) {
+    const auto first = vector.begin() + static_cast<std::ptrdiff_t>(i);
+    vector.erase(first, first + static_cast<std::ptrdiff_t>(count));
+    if (vector.capacity() > 4 * vector.size()) vector.shrink_to_fit();
+  };
+  erase_from(entries_);
+  erase_from(starts_);
 }
 
 void PageList::Apply(const BatchOp& op, std::uint64_t seqno) {
@@ -110,8 +143,8 @@ void PageList::Split(std::size_t i) {
   Entry upper(
       Page::New(memory_, middle, page.to(), std::span(records).subspan(half), page.valid_from()));
   lower.unread_writes = upper.unread_writes = entries_[i].unread_writes;
-  entries_.insert(entries_.begin() + static_cast<std::ptrdiff_t>(i), std::move(lower));
-  entries_[i + 1] = std::move(upper);
+  Insert(i + 1, std::move(upper));
+  entries_[i] = std::move(lower);
 }
 
 void PageList::JoinWithNeighbors(std::size_t i) {
@@ -140,7 +173,7 @@ void PageList::Drop(std::string_view from, std::string_view to) {
       entries_, [from](const Entry& entry) { return entry.page->to() <= from; });
   const auto end = std::partition_point(
       first, entries_.end(), [to](const Entry& entry) { return entry.page->from() < to; });
-  entries_.erase(first, end);
+  Erase(static_cast<std::size_t>(first - entries_.begin()), static_cast<std::size_t>(end - first));
 }
 
 bool PageList::Evict(std::size_t& hand) {

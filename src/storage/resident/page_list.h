@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,6 +57,10 @@ class PageList {
   // Adds the page, unless it overlaps another one.
   void Add(PageRef page);
 
+  // Starts to load the records of up to kPrefetchMax keys, so that their cache misses overlap.
+  static constexpr std::size_t kPrefetchMax = 16;
+  void Prefetch(std::span<const std::string_view> keys);
+
   // Applies a committed write to one key.
   void Apply(const BatchOp& op, std::uint64_t seqno);
   // Drops the pages that overlap [from, to).
@@ -81,7 +86,8 @@ class PageList {
   // Returns the number of pages that begin before the position.
   std::size_t CountBefore(const PagePosition& position) const;
   Entry* Find(const PagePosition& position);
-  void Erase(std::size_t i);
+  void Insert(std::size_t i, Entry entry);
+  void Erase(std::size_t i, std::size_t count = 1);
   void Split(std::size_t i);
   // Joins page i with each neighbor that it touches, if the result is not too large.
   void JoinWithNeighbors(std::size_t i);
@@ -89,6 +95,9 @@ class PageList {
 
   PageMemory& memory_;
   std::vector<Entry> entries_;
+  // For each entry, its part and the first bytes of from_head. A search of this dense copy has few
+  // cache misses.
+  std::vector<std::uint64_t> starts_;
   std::size_t own_hand_ = 0;  // for the evictions of a full list
 };
 

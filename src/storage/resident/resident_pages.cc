@@ -1,5 +1,6 @@
 #include "resident/resident_pages.h"
 
+#include <algorithm>
 #include <memory>
 #include <new>
 #include <utility>
@@ -69,6 +70,14 @@ PageRef ResidentPages::Find(const PagePosition& position, const Snapshot* snapsh
   return page;
 }
 
+void ResidentPages::Prefetch(std::span<const std::string_view> keys) {
+  const std::uint64_t body = BodyOf(keys.front());
+  Stripe& stripe = StripeOf(body);
+  MutexLock lock(stripe.mu);
+  if (const auto found = stripe.bodies.find(body); found != stripe.bodies.end())
+    found->second.Prefetch(keys);
+}
+
 ResidentPages::Miss* ResidentPages::NoteMiss(Stripe& stripe, const PageList* list,
                                              const PagePosition& position, int& loads_left) {
   // A load costs as much as about ten lookups, so replacements add less than a tenth to the misses.
@@ -118,7 +127,7 @@ void ResidentPages::Audit(const Page& page, const Snapshot* snapshot) {
                            /*memory_only=*/true);
   std::size_t same = 0;
   for (at->SeekToFirst(); at->Valid(); at->Next(), ++same)
-    CHECK(same < page.size() && page[same].key == at->key() && page[same].value == at->value());
+    CHECK(same < page.size() && page.key(same) == at->key() && page.value(same) == at->value());
   CHECK(same == page.size() || !at->status().ok());
   Stripe& stripe = StripeOf(BodyOf(page.from()));
   MutexLock lock(stripe.mu);
@@ -147,30 +156,39 @@ void ResidentPages::OnIngest(std::uint64_t last_seqno) {
 }
 
 void ResidentPages::Apply(std::string_view batch, std::uint64_t last_seqno) {
+  std::array<BatchOp, PageList::kPrefetchMax> ops;
+  std::size_t count = 0;
+  const auto apply_collected = [&] {
+    if (count > 0) ApplyToBody({ops.data(), std::exchange(count, 0)}, last_seqno);
+  };
   BatchReader reader(batch);
-  BatchOp op;
-  for (bool has_op = reader.Next(op); has_op;) {
-    if (op.kind == Kind::kDeleteRange) Drop(op.key, op.value);
-    const auto is_paged_write = [&op] {
-      return MayHold(op.key) && op.kind != Kind::kDeleteRange && op.kind != Kind::kGuard;
-    };
-    if (!is_paged_write()) {
-      has_op = reader.Next(op);
-      continue;
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind == Kind::kDeleteRange) {
+      apply_collected();
+      Drop(op.key, op.value);
+    } else if (op.kind != Kind::kGuard && MayHold(op.key)) {
+      if (count == ops.size() || (count > 0 && BodyOf(op.key) != BodyOf(ops[0].key)))
+        apply_collected();
+      ops[count++] = op;
     }
-    const std::uint64_t body = BodyOf(op.key);
-    Stripe& stripe = StripeOf(body);
-    MutexLock lock(stripe.mu);
-    const auto found = stripe.bodies.find(body);
-    const bool has_pages = found != stripe.bodies.end();
-    // The limit lets readers take the lock during a long batch.
-    for (std::size_t left = Page::kRecordsMax;
-         left > 0 && has_op && is_paged_write() && BodyOf(op.key) == body; --left) {
-      if (has_pages) found->second.Apply(op, last_seqno);
-      has_op = reader.Next(op);
-    }
-    if (has_pages && found->second.empty()) stripe.bodies.erase(found);
   }
+  apply_collected();
+}
+
+void ResidentPages::ApplyToBody(std::span<const BatchOp> ops, std::uint64_t last_seqno) {
+  const std::uint64_t body = BodyOf(ops.front().key);
+  Stripe& stripe = StripeOf(body);
+  MutexLock lock(stripe.mu);
+  const auto found = stripe.bodies.find(body);
+  if (found == stripe.bodies.end()) return;
+  PageList& list = found->second;
+  if (ops.size() > 1) {
+    std::array<std::string_view, PageList::kPrefetchMax> keys;
+    std::ranges::transform(ops, keys.begin(), &BatchOp::key);
+    list.Prefetch({keys.data(), ops.size()});
+  }
+  for (const BatchOp& op : ops) list.Apply(op, last_seqno);
+  if (list.empty()) stripe.bodies.erase(found);
 }
 
 void ResidentPages::Drop(std::string_view from, std::string_view to) {

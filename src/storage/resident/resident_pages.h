@@ -21,6 +21,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string_view>
 
 #include "base/mutex.h"
@@ -55,8 +56,10 @@ class ResidentPages final : public CommitObserver {
   // REQUIRES: MayHold is true for the keys of the position's part.
   PageRef Find(const PagePosition& position, const Snapshot* snapshot, int& loads_left);
 
-  std::size_t memory_usage() const { return memory_.used(); }
+  // Works like PageList::Prefetch. REQUIRES: the keys are of one body, and MayHold accepts them.
+  void Prefetch(std::span<const std::string_view> keys);
 
+  std::size_t memory_usage() const override { return memory_.used(); }
   void OnCommit(std::string_view batch, std::uint64_t first_seqno) override;
   void OnIngest(std::uint64_t last_seqno) override;
   void OnBudgetChange() override { Trim(); }
@@ -91,6 +94,7 @@ class ResidentPages final : public CommitObserver {
   PageRef Load(const PagePosition& position, const PageGap& gap, Miss& miss);
   void Audit(const Page& page, const Snapshot* snapshot);
   void Apply(std::string_view batch, std::uint64_t last_seqno);
+  void ApplyToBody(std::span<const BatchOp> ops, std::uint64_t last_seqno);
   void Drop(std::string_view from, std::string_view to);
   void DropAll();
   // Evicts pages until they fit into their share of the memory.

@@ -35,7 +35,7 @@ std::string KeyOf(std::uint64_t body, std::uint64_t member, char part = 'm') {
 
 Records RecordsOf(const Page& page) {
   Records records;
-  for (std::size_t i = 0; i < page.size(); ++i) records.emplace_back(page[i].key, page[i].value);
+  for (std::size_t i = 0; i < page.size(); ++i) records.emplace_back(page.key(i), page.value(i));
   return records;
 }
 
@@ -138,6 +138,14 @@ class RandomRun {
     const Model& model = is_past ? past_->second : model_;
     ASSERT_TRUE(position.IsAfter(page->from()) && position.IsBefore(page->to()));
     ASSERT_EQ(RecordsOf(*page), RecordsWithin(model, *page));
+    const std::string other = key.substr(0, kPagedPartSize) + AnyKey().substr(kPagedPartSize);
+    const Records records_of_page = RecordsOf(*page);
+    for (const std::string& bound : {key, other, part_end}) {
+      ASSERT_EQ(static_cast<std::ptrdiff_t>(page->CountBelow(bound)),
+                std::ranges::count_if(records_of_page,
+                                      [&](const auto& record) { return record.first < bound; }));
+    }
+    database_.pages().Prefetch(std::vector<std::string_view>{key, other});
     if (is_forward) {
       const auto found = model.find(key);
       ASSERT_EQ(page->Get(key), found == model.end()
@@ -180,6 +188,7 @@ TEST(ResidentPagesTest, OnlyTheSecondCommandThatUsesABodyLoadsItsPages) {
   const PageRef page = database.Find(KeyOf(1, 500));
   ASSERT_NE(page, nullptr);
   EXPECT_EQ(page->size(), Page::kNewRecordsMax);
+  EXPECT_EQ(database.db.GetStats().block_cache_bytes, database.pages().memory_usage());
 }
 
 TEST(ResidentPagesTest, AHitDoesNotReadTheEngineEvenAfterWrites) {

@@ -15,11 +15,6 @@ bool HoldsOnlyPlainRecords(std::string_view from, std::string_view to) {
          (from > types::kLastIndexKey && to <= types::kIndexesEnd);
 }
 
-// Returns the number of the page's records before any key.
-std::size_t CountBelowAny(const Page& page, std::string_view key) {
-  return key >= page.to() ? page.size() : key <= page.from() ? 0 : page.CountBelow(key);
-}
-
 }  // namespace
 
 StoredScan::StoredScan(const Db& db, const Options& options)
@@ -37,7 +32,7 @@ bool StoredScan::NextOutsidePage() {
   }
   do {
     if (begin_ != end_) {
-      TakeFromPage();
+      BeginInPage();
       return true;
     }
     if (rest_.from >= rest_.to) return false;
@@ -49,14 +44,24 @@ bool StoredScan::NextOutsidePage() {
   return TakeFromIterator();
 }
 
+void StoredScan::BeginInPage() {
+  for (std::size_t ahead = 1; ahead < std::min(kPrefetchedRecords, end_ - begin_); ++ahead)
+    PrefetchRecord(ahead);
+  TakeFromPage();
+}
+
 bool StoredScan::EnterPage() {
   PageRef page = pages_->Find({rest_.from, is_forward() ? rest_.from : rest_.to, rest_.order},
                               rest_.snapshot, *rest_.page_loads_left);
   if (page == nullptr) return false;
-  begin_ = CountBelowAny(*page, rest_.from);
-  end_ = CountBelowAny(*page, rest_.to);
+  begin_ = page->CountBelow(rest_.from);
+  end_ = page->CountBelow(rest_.to);
   // The replaced bound may have pointed into the previous page.
-  is_forward() ? rest_.from = page->to() : rest_.to = page->from();
+  if (is_forward()) {
+    rest_.from = end_ < page->size() ? rest_.to : page->to();
+  } else {
+    rest_.to = begin_ > 0 ? rest_.from : page->from();
+  }
   page_ = std::move(page);
   return true;
 }
@@ -75,14 +80,14 @@ std::uint64_t StoredScan::Skip(std::uint64_t most, std::string_view bound) {
   if (begin_ == end_) return 0;
   std::size_t count = end_ - begin_;
   if (!bound.empty()) {
-    const std::size_t below = std::clamp(CountBelowAny(*page_, bound), begin_, end_);
+    const std::size_t below = std::clamp(page_->CountBelow(bound), begin_, end_);
     // The record at `below` may be the bound itself.
     count = is_forward() ? below - begin_ : end_ - std::min(below + 1, end_);
   }
   count = std::min<std::uint64_t>(count, most);
   if (count == 0) return 0;
   is_forward() ? begin_ += count - 1 : end_ -= count - 1;
-  TakeFromPage();
+  BeginInPage();
   return count;
 }
 

@@ -38,6 +38,7 @@ class StoredScan {
   }
   // Works like up to `most` calls of Next, and returns their number. It passes only the records
   // that cost nothing to pass, and only those before the key `bound` unless that is empty.
+  // REQUIRES: the bound is within the scan's range.
   std::uint64_t Skip(std::uint64_t most, std::string_view bound = {});
   // Makes Next continue at this bound of a range of keys. REQUIRES: the range holds the current
   // key.
@@ -53,11 +54,19 @@ class StoredScan {
   bool is_within_part() const { return is_within_part_; }
 
  private:
+  static constexpr std::size_t kPrefetchedRecords = 8;
+
   void TakeFromPage() {
-    const PageRecord taken = (*page_)[is_forward() ? begin_++ : --end_];
-    record_.key = taken.key;
-    record_.value = taken.value;
+    if (end_ - begin_ > kPrefetchedRecords) PrefetchRecord(kPrefetchedRecords);
+    const std::size_t i = is_forward() ? begin_++ : --end_;
+    record_.key = page_->key(i);
+    record_.value = page_->value(i);
   }
+  void PrefetchRecord(std::size_t ahead) const {
+    page_->PrefetchRecord(is_forward() ? begin_ + ahead : end_ - 1 - ahead);
+  }
+  // Works like TakeFromPage, for the first record after a jump.
+  void BeginInPage();
   bool NextOutsidePage();
   // Makes the page at the start of rest_ the current one. Returns false if there is none.
   bool EnterPage();
