@@ -1,6 +1,7 @@
 #include "types/member_records.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -227,6 +228,14 @@ Result<bool> GetMember(const Collection& collection, std::string_view name, std:
   ASSIGN_OR_RETURN(const bool is_same, IsStoredName(collection, digest, name));
   if (is_same) value = std::move(found);
   return is_same;
+}
+
+void PrefetchMembers(const Collection& collection, std::span<const std::string_view> names) {
+  std::array<std::optional<PartKey>, Records::kPrefetchMax> keys;
+  std::array<std::string_view, Records::kPrefetchMax> views;
+  for (std::size_t i = 0; i < names.size(); ++i)
+    views[i] = keys[i].emplace(JoinMemberKey(collection, HashOfMember(collection, names[i]), {}));
+  collection.records().Prefetch({views.data(), names.size()});
 }
 
 Status PutMember(Collection& collection, std::string_view name, std::string_view value) {

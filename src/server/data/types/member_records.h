@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -31,6 +32,9 @@ PartKey MemberKeyOfDigest(const Collection& collection, std::string_view digest)
 
 // Returns whether the member exists, and copies its value into `value` if it does.
 Result<bool> GetMember(const Collection& collection, std::string_view name, std::string& value);
+// Hints that these members will soon be looked up, so that their cache misses overlap.
+// REQUIRES: there are 1 to Records::kPrefetchMax names.
+void PrefetchMembers(const Collection& collection, std::span<const std::string_view> names);
 // Stores a member, or replaces its value. The caller maintains the count in the metadata. Returns
 // kNotSupported if another long name has the same digest.
 Status PutMember(Collection& collection, std::string_view name, std::string_view value);

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -72,6 +73,10 @@ class Records {
       return true;
     });
   }
+
+  // Hints that Get will soon look up the records whose keys start like these keys of one body.
+  static constexpr std::size_t kPrefetchMax = 16;
+  virtual void Prefetch(std::span<const std::string_view> /*keys*/) {}
 
   // The writes copy their arguments. Put returns kInvalidArgument if the key or value is too long.
   virtual Status Put(const Record& record) = 0;

@@ -1,10 +1,15 @@
 #include "commands/collections.h"
 
+#include <algorithm>
+#include <array>
 #include <string>
+#include <vector>
 
+#include "base/bytes.h"
 #include "base/try.h"
 #include "commands/option_parser.h"
 #include "service/errors.h"
+#include "types/member_records.h"
 
 namespace beachdb::service {
 
@@ -12,6 +17,27 @@ Status NotifyChange(Call& call, EventClass event_class, std::string_view event,
                     const types::Collection& collection) {
   RETURN_IF_ERROR(call.Notify(event_class, event, collection.name()));
   return collection.is_stored() ? OkStatus() : call.Notify(kGenericEvent, "del", collection.name());
+}
+
+void PrefetchFromArgument(Call& call, const types::Collection& collection, std::size_t i,
+                          MemberArguments members) {
+  std::size_t& prefetched = call.prefetched_members();
+  if (!collection.has_body() || (prefetched > 0 && --prefetched > 0)) return;
+  std::array<std::string_view, types::Records::kPrefetchMax> names;
+  const std::vector<Command>& commands = call.pipeline.commands();
+  // The commands of a script are not in the pipeline.
+  std::size_t next = &call.command == &commands[call.index()] ? call.index() + 1 : commands.size();
+  for (Arguments args = call.args;; i = members.first) {
+    for (; i < std::min(args.size(), members.end) && prefetched < names.size(); i += members.step)
+      names[prefetched++] = args[i];
+    if (prefetched == names.size() || next == commands.size()) break;
+    const Command& later = commands[next++];
+    args = call.pipeline.ArgsOf(later);
+    if (later.spec != call.command.spec || args.size() != call.args.size() ||
+        !EqualBytes(args[1], call.args[1]))
+      break;
+  }
+  if (prefetched > 1) types::PrefetchMembers(collection, {names.data(), prefetched});
 }
 
 Result<std::uint64_t> IntegerAtLeast(const Call& call, std::size_t i, std::int64_t min,

@@ -17,6 +17,17 @@ namespace beachdb::service {
 Status NotifyChange(Call& call, EventClass event_class, std::string_view event,
                     const types::Collection& collection);
 
+// Says which arguments of a command name members of the collection in argument 1.
+struct MemberArguments {
+  std::size_t first = 2;
+  std::size_t step = 1;
+  std::size_t end = SIZE_MAX;
+};
+// A handler calls this before it looks up the member in argument i. It prefetches that member
+// together with the next ones, which may belong to later commands of the same form and key.
+void PrefetchFromArgument(Call& call, const types::Collection& collection, std::size_t i,
+                          MemberArguments members = {});
+
 // Parses argument i as an integer of at least `min`. Any other argument gives the error `message`.
 Result<std::uint64_t> IntegerAtLeast(const Call& call, std::size_t i, std::int64_t min,
                                      const char* message);

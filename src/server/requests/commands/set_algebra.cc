@@ -1,6 +1,7 @@
 #include "commands/set_algebra.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <optional>
 #include <span>
@@ -8,6 +9,7 @@
 
 #include "base/try.h"
 #include "service/limits/write_limit.h"
+#include "types/member_records.h"
 #include "types/set/set.h"
 #include "types/sorted_set/sorted_set.h"
 
@@ -110,8 +112,9 @@ class FirstOperandFilter {
     constexpr std::uint64_t kStepsPerLookup = 8;
     OperandReader reader(other, expression_.aggregate);
     found_ = 0;
-    RETURN_IF_ERROR(other.size() <= kStepsPerLookup * candidates_ ? MatchByScan(reader)
-                                                                  : MatchByLookups(reader));
+    const bool scans =
+        !other.collection.has_body() || other.size() <= kStepsPerLookup * candidates_;
+    RETURN_IF_ERROR(scans ? MatchByScan(reader) : MatchByLookups(other.collection, reader));
     candidates_ = is_difference() ? candidates_ - found_ : found_;
     if (!is_difference()) ++wanted_matches_;
     return OkStatus();
@@ -125,14 +128,24 @@ class FirstOperandFilter {
     });
   }
 
-  Status MatchByLookups(const OperandReader& other) {
+  Status MatchByLookups(const types::Collection& collection, const OperandReader& other) {
     RETURN_IF_ERROR(call_.Spend(batch_.size()));
-    for (std::size_t i = 0; i < batch_.size(); ++i) {
-      if (!IsCandidate(i)) continue;
-      const std::string_view name = batch_.members()[i].name;
-      RETURN_IF_ERROR(call_.Spend(MemberPool::kMemberWork + name.size()));
-      ASSIGN_OR_RETURN(const std::optional<double> score, other.Score(name));
-      if (score) NoteMatch(i, *score);
+    std::array<std::size_t, types::Records::kPrefetchMax> positions = {};
+    std::array<std::string_view, types::Records::kPrefetchMax> names;
+    auto member = batch_.members().begin();
+    for (std::size_t next = 0; next < batch_.size();) {
+      std::size_t count = 0;
+      for (; next < batch_.size() && count < names.size(); ++next, ++member) {
+        if (!IsCandidate(next)) continue;
+        positions[count] = next;
+        names[count++] = member->name;
+      }
+      if (count > 1) types::PrefetchMembers(collection, {names.data(), count});
+      for (std::size_t i = 0; i < count; ++i) {
+        RETURN_IF_ERROR(call_.Spend(MemberPool::kMemberWork + names[i].size()));
+        ASSIGN_OR_RETURN(const std::optional<double> score, other.Score(names[i]));
+        if (score) NoteMatch(positions[i], *score);
+      }
     }
     return OkStatus();
   }

@@ -27,7 +27,7 @@ namespace {
 constexpr std::size_t kOrderedIntegersMax = 512;
 
 Result<types::Set> OpenSet(Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(types::Collection collection, call.Open(i, types::Type::kSet));
+  ASSIGN_OR_RETURN(types::Collection && collection, call.Open(i, types::Type::kSet));
   return types::Set(std::move(collection));
 }
 
@@ -85,7 +85,10 @@ Status PopMembers(Call& call, types::Set& set, std::uint64_t count) {
 Status SAdd(Call& call) {
   ASSIGN_OR_RETURN(types::Set set, OpenSet(call, 1));
   const std::uint64_t old_size = set.size();
-  for (std::size_t i = 2; i < call.args.size(); ++i) RETURN_IF_ERROR(set.Add(call.args[i]));
+  for (std::size_t i = 2; i < call.args.size(); ++i) {
+    PrefetchFromArgument(call, set.collection(), i);
+    RETURN_IF_ERROR(set.Add(call.args[i]));
+  }
   if (set.size() != old_size) RETURN_IF_ERROR(SaveSet(call, set, "sadd"));
   return call.ReplyInteger(static_cast<std::int64_t>(set.size() - old_size));
 }
@@ -95,6 +98,7 @@ Status SRem(Call& call) {
   const std::uint64_t old_size = set.size();
   TakenJobs* const jobs = call.TakeJobs(set.collection());
   for (std::size_t i = 2; i < call.args.size() && set.size() > 0; ++i) {
+    PrefetchFromArgument(call, set.collection(), i);
     ASSIGN_OR_RETURN(const bool existed, set.Remove(call.args[i]));
     if (existed && jobs != nullptr) jobs->Add(call.args[i]);
   }
@@ -108,19 +112,18 @@ Status SCard(Call& call) {
 }
 
 Status SIsMember(Call& call) {
-  ASSIGN_OR_RETURN(const types::Set set, OpenSet(call, 1));
-  ASSIGN_OR_RETURN(const bool exists, set.Contains(call.args[2]));
-  return call.ReplyInteger(exists ? 1 : 0);
-}
-
-Status SMIsMember(Call& call) {
-  ASSIGN_OR_RETURN(const types::Set set, OpenSet(call, 1));
-  call.reply.Array(call.args.size() - 2);
+  ASSIGN_OR_RETURN(const types::Set& set, OpenSet(call, 1));
   for (std::size_t i = 2; i < call.args.size(); ++i) {
+    PrefetchFromArgument(call, set.collection(), i);
     ASSIGN_OR_RETURN(const bool exists, set.Contains(call.args[i]));
     call.reply.Integer(exists ? 1 : 0);
   }
   return OkStatus();
+}
+
+Status SMIsMember(Call& call) {
+  call.reply.Array(call.args.size() - 2);
+  return SIsMember(call);
 }
 
 Status SMembers(Call& call) {

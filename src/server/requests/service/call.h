@@ -174,6 +174,8 @@ class Call {
   // Returns the records that collections use. A command that uses them outside the sequencer needs
   // the flag kReadsBodies.
   types::Records& records() { return records_ ? *records_ : records_.emplace(*this, evaluator_); }
+  // Counts the coming lookups of members that are already prefetched (see commands/collections.h).
+  std::size_t& prefetched_members() const { return evaluator_.prefetched_members_; }
   // A handler calls this before it removes elements that its client may get. Unless the result is
   // null, it must add those elements to the result, for their receipt.
   TakenJobs* TakeJobs(const types::Collection& from, types::ListEnd end = types::ListEnd::kLeft) {

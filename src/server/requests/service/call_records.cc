@@ -77,6 +77,11 @@ Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
   return true;
 }
 
+void CallRecords::Prefetch(std::span<const std::string_view> keys) {
+  static_assert(kPrefetchMax <= PageList::kPrefetchMax);
+  if (ResidentPages* const pages = ResidentPages::Of(*call_.db())) pages->Prefetch(keys);
+}
+
 Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, std::string_view to,
                              ScanOrder order, std::uint64_t& skips,
                              const types::RecordVisitor& visit) {

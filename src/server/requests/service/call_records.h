@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,7 @@ class CallRecords final : public types::Records {
     std::uint64_t skips = 0;
     return ScanWith(types::ScanValues::kSkip, from, to, order, skips, visit);
   }
+  void Prefetch(std::span<const std::string_view> keys) override;
   Status Put(const types::Record& record) override;
   Status Delete(std::string_view key) override;
   Status DeleteRange(std::string_view from, std::string_view to) override;

@@ -251,6 +251,7 @@ class Evaluator final : private protocol::ReplyMemory {
   // See Records::PopCandidates. They belong to the body pop_candidates_of_.
   std::vector<std::string> pop_candidates_;
   std::uint64_t pop_candidates_of_ = 0;
+  std::size_t prefetched_members_ = 0;  // see Call::prefetched_members
   // Keyspace hits and misses. They are collected here and added to the shared metrics in the
   // destructor, which avoids an atomic addition per command.
   KeyReads key_reads_;

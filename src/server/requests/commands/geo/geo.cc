@@ -17,6 +17,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "commands/collections.h"
 #include "commands/destination.h"
 #include "commands/geo/area.h"
 #include "commands/geo/search_options.h"
@@ -111,6 +112,7 @@ Status GeoAdd(Call& call) {
     ASSIGN_OR_RETURN(const Position position, ParsePosition(call, i));
     const auto score = static_cast<double>(CodeOf(SquareAt(position)));
     const std::string_view member = call.args[i + 2];
+    PrefetchFromArgument(call, collection, i + 2, {options.first_place + 2, 3});
     ASSIGN_OR_RETURN(const std::optional<double> old, set.Score(member));
     if (old ? options.only_new || *old == score : options.only_existing) continue;
     RETURN_IF_ERROR(old ? set.Rescore(member, *old, score) : set.Add(member, score));
@@ -128,6 +130,7 @@ Status GeoDist(Call& call) {
   }
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kSortedSet));
   const types::SortedSet set(collection);
+  for (const std::size_t i : {2u, 3u}) PrefetchFromArgument(call, collection, i, {.end = 4});
   ASSIGN_OR_RETURN(const std::optional<double> from, set.Score(call.args[2]));
   ASSIGN_OR_RETURN(const std::optional<double> to, set.Score(call.args[3]));
   if (!from || !to) return Call::Replied(call.reply.Null());

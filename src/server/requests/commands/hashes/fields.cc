@@ -22,9 +22,10 @@ using types::Hash;
 // Stores the pairs of HSET or HMSET, and returns the number of new fields.
 Result<std::int64_t> SetFields(Call& call, std::string_view command_name) {
   if (call.args.size() % 2 != 0) return WrongArity(command_name);
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.args.size(); i += 2) {
+    PrefetchFromArgument(call, hash.collection(), i, {.step = 2});
     ASSIGN_OR_RETURN(const bool is_new, hash.Put(call.args[i], call.args[i + 1]));
     added += is_new ? 1 : 0;
   }
@@ -43,7 +44,7 @@ Status HMSet(Call& call) {
 }
 
 Status HSetNx(Call& call) {
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   ASSIGN_OR_RETURN(const bool exists, hash.Contains(call.args[2]));
   if (exists) return call.ReplyInteger(0);
   RETURN_IF_ERROR(hash.Put(call.args[2], call.args[3]));
@@ -52,25 +53,25 @@ Status HSetNx(Call& call) {
 }
 
 Status HGet(Call& call) {
-  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(const Hash& hash, OpenHash(call));
   std::string buffer;
-  RETURN_IF_ERROR(ReplyField(call, hash, call.args[2], buffer));
+  for (std::size_t i = 2; i < call.args.size() && !call.reply.overflowed(); ++i) {
+    PrefetchFromArgument(call, hash.collection(), i);
+    RETURN_IF_ERROR(ReplyField(call, hash, call.args[i], buffer));
+  }
   return OkStatus();
 }
 
 Status HMGet(Call& call) {
-  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
   call.reply.Array(call.args.size() - 2);
-  std::string buffer;
-  for (std::size_t i = 2; i < call.args.size() && !call.reply.overflowed(); ++i)
-    RETURN_IF_ERROR(ReplyField(call, hash, call.args[i], buffer));
-  return OkStatus();
+  return HGet(call);
 }
 
 Status HDel(Call& call) {
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   std::int64_t removed = 0;
   for (std::size_t i = 2; i < call.args.size(); ++i) {
+    PrefetchFromArgument(call, hash.collection(), i);
     ASSIGN_OR_RETURN(const bool existed, hash.Remove(call.args[i]));
     removed += existed ? 1 : 0;
   }
@@ -87,7 +88,7 @@ Status HGetDel(Call& call) {
     return InvalidArgument(
         "numfields should be greater than 0 and match the provided number of fields");
   }
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   bool has_changed = false;
   call.reply.Array(call.args.size() - kFirstField);
   std::string buffer;
@@ -100,20 +101,20 @@ Status HGetDel(Call& call) {
 }
 
 Status HLen(Call& call) {
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   ASSIGN_OR_RETURN(const std::uint64_t size, hash.Count());
   return call.ReplyInteger(static_cast<std::int64_t>(size));
 }
 
 Status HStrLen(Call& call) {
-  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(const Hash& hash, OpenHash(call));
   std::string value;
   RETURN_IF_ERROR(hash.Get(call.args[2], value));
   return call.ReplyInteger(static_cast<std::int64_t>(value.size()));
 }
 
 Status HExists(Call& call) {
-  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(const Hash& hash, OpenHash(call));
   ASSIGN_OR_RETURN(const bool exists, hash.Contains(call.args[2]));
   return call.ReplyInteger(exists ? 1 : 0);
 }
@@ -121,7 +122,7 @@ Status HExists(Call& call) {
 enum class HashPart : std::uint8_t { kFields, kValues, kBoth };
 
 Status ReplyWholeHash(Call& call, HashPart part) {
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   ASSIGN_OR_RETURN(const std::uint64_t size, hash.Count());
   if (part == HashPart::kBoth) {
     call.reply.Map(size);
@@ -141,7 +142,7 @@ Status HGetAll(Call& call) { return ReplyWholeHash(call, HashPart::kBoth); }
 
 Status HIncrBy(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t step, call.Integer(3));
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   std::string old = "0";
   RETURN_IF_ERROR(hash.Get(call.args[2], old));
   const std::optional<std::int64_t> number = protocol::ParseInteger(old);
@@ -158,7 +159,7 @@ Status HIncrByFloat(Call& call) {
   const std::optional<long double> step = protocol::ParseFloat(call.args[3]);
   if (!step) return InvalidArgument("value is not a valid float");
   if (!std::isfinite(*step)) return InvalidArgument("value is NaN or Infinity");
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   std::string old = "0";
   RETURN_IF_ERROR(hash.Get(call.args[2], old));
   const std::optional<long double> number = protocol::ParseFloat(old);
@@ -173,7 +174,7 @@ Status HIncrByFloat(Call& call) {
 
 Status HRandField(Call& call) {
   if (call.args.size() == 2) {
-    ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+    ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
     return ReplyRandomName(call, hash);
   }
   ASSIGN_OR_RETURN(const std::int64_t count, ParseSignedCount(call, 2));
@@ -181,7 +182,7 @@ Status HRandField(Call& call) {
   if (call.args.size() != (with_values ? 4 : 3)) return SyntaxError();
   if (with_values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2))
     return InvalidArgument("value is out of range");
-  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash && hash, OpenHash(call));
   return ReplySample(call, hash, count,
                      with_values ? MemberReply::kNamesAndValues : MemberReply::kNames);
 }

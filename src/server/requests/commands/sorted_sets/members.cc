@@ -95,6 +95,7 @@ Status AddMembers(Call& call, const AddOptions& defaults) {
     if (i != options.first_score) {
       ASSIGN_OR_RETURN(score, ScoreArgument(call, i));
     }
+    PrefetchFromArgument(call, collection, i + 1, {options.first_score + 1, 2});
     RETURN_IF_ERROR(AddOrUpdate(set, options, call.args[i + 1], score, tally));
   }
   if (tally.added + tally.updated > 0)
@@ -109,6 +110,7 @@ Status ReplyRank(Call& call, ScanOrder order) {
   if (with_score && !call.Is(3, "withscore")) return SyntaxError();
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kSortedSet));
   types::SortedSet set(collection);
+  PrefetchFromArgument(call, collection, 2, {.end = 3});
   ASSIGN_OR_RETURN(const std::optional<double> score, set.Score(call.args[2]));
   if (!score) return Call::Replied(with_score ? call.reply.NullArray() : call.reply.Null());
   ASSIGN_OR_RETURN(const std::uint64_t below,
@@ -149,8 +151,9 @@ Status ZCard(Call& call) {
 Status ZScore(Call& call) {
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kSortedSet));
   const types::SortedSet set(collection);
-  for (const std::string_view member : call.args.subspan(2)) {
-    ASSIGN_OR_RETURN(const std::optional<double> score, set.Score(member));
+  for (std::size_t i = 2; i < call.args.size(); ++i) {
+    PrefetchFromArgument(call, collection, i);
+    ASSIGN_OR_RETURN(const std::optional<double> score, set.Score(call.args[i]));
     RETURN_IF_ERROR(ReplyScore(call, score));
   }
   return OkStatus();
