@@ -33,32 +33,36 @@ std::string WithWord(const Error& error) {
 }
 
 constexpr std::size_t kNumberLineMax = 24;
-// A string of up to this size is framed on the stack, because one append costs less than three.
-constexpr std::size_t kShortStringMax = 256;
+// A string of up to this size is written in place, because one resize costs less than three
+// appends.
+constexpr std::size_t kShortStringMax = 999;
 
-// The Store functions write at `at`, and return the end of what they have written.
-char* StoreLine(char* at, std::string_view text) {
-  constexpr std::size_t kInlineCopyMax = 32;
-  text.size() <= kInlineCopyMax ? CopyBytes(at, text)
-                                : static_cast<void>(text.copy(at, text.size()));
-  at += text.size();
-  *at++ = '\r';
-  *at++ = '\n';
-  return at;
+char* StoreLineEnd(char* at) {
+  StoreFixed16(at, '\r' | '\n' << 8);
+  return at + 2;
 }
 
+// Returns the end of the line.
 char* StoreNumberLine(char* at, char sign, std::int64_t number) {
   *at = sign;
-  return StoreLine(std::to_chars(at + 1, at + kNumberLineMax - 2, number).ptr, "");
+  return StoreLineEnd(std::to_chars(at + 1, at + kNumberLineMax - 2, number).ptr);
 }
 
-// Works like StoreNumberLine for the size of a string, which usually has one or two digits.
-char* StoreSizeLine(char* at, std::size_t size) {
-  if (size >= 100) return StoreNumberLine(at, '$', static_cast<std::int64_t>(size));
-  *at++ = '$';
-  if (size >= 10) *at++ = static_cast<char>('0' + size / 10);
+void AppendShortString(std::string& out, std::string_view bytes) {
+  constexpr std::size_t kInlineCopyMax = 32;
+  const std::size_t size = bytes.size(), begin = out.size();
+  out.append(size + (size < 10 ? 6 : size < 100 ? 7 : 8), '$');
+  char* at = &out[begin + 1];
+  if (size >= 100) *at++ = static_cast<char>('0' + size / 100);
+  if (size >= 10) *at++ = static_cast<char>('0' + size / 10 % 10);
   *at++ = static_cast<char>('0' + size % 10);
-  return StoreLine(at, "");
+  at = StoreLineEnd(at);
+  if (size <= kInlineCopyMax) {
+    CopyBytes(at, bytes);
+  } else {
+    std::copy_n(bytes.data(), size, at);
+  }
+  StoreLineEnd(at + size);
 }
 
 }  // namespace
@@ -119,8 +123,8 @@ bool Reply::Grow(std::size_t bytes) {
 Reply& Reply::Bytes(std::string_view bytes) {
   if (!Reserve(bytes.size())) return *this;
   if (!native() && bytes.size() <= kShortStringMax) {
-    char framed[kNumberLineMax + kShortStringMax + 2];
-    return Raw({framed, StoreLine(StoreSizeLine(framed, bytes.size()), bytes)});
+    AppendShortString(out_, bytes);
+    return *this;
   }
   Head('$', Tag::kBytes, bytes.size()).Raw(bytes);
   return native() ? *this : Raw("\r\n");

@@ -42,10 +42,6 @@ struct Generations {
   std::uint32_t removed = 0;  // the number of deletions since the latest move started
 };
 
-// Receives the parts of a member's key, in which `name` may be a digest, and its value.
-using HashedVisitor =
-    std::function<Result<bool>(std::uint64_t hash, std::string_view name, std::string_view value)>;
-
 std::uint64_t HashOfMember(const Collection& collection, std::string_view name) {
   return XXH3_64bits_withSeed(name.data(), name.size(), collection.metadata.seed);
 }
@@ -96,7 +92,8 @@ PartKey JoinMemberKey(const Collection& collection, std::uint64_t hash, std::str
 }
 
 // Visits the members of one generation with hashes in [first, last]. Returns false if the visitor
-// has stopped.
+// has stopped. It receives a member's hash, its name or the digest of that, and its value.
+template <typename HashedVisitor>
 Result<bool> VisitGeneration(const Collection& collection, std::uint32_t generation,
                              std::uint64_t first, std::uint64_t last, const HashedVisitor& visit,
                              ScanOrder order = ScanOrder::kForward) {
@@ -122,6 +119,7 @@ Result<bool> VisitGeneration(const Collection& collection, std::uint32_t generat
 }
 
 // Visits the members with hashes from `first` to `last`, wrapping around if first > last.
+template <typename HashedVisitor>
 Status VisitHashes(const Collection& collection, std::uint64_t first, std::uint64_t last,
                    const HashedVisitor& visit) {
   RETURN_IF_ERROR(CheckMemberState(collection));
@@ -138,6 +136,7 @@ Status VisitHashes(const Collection& collection, std::uint64_t first, std::uint6
 }
 
 // Visits a random range of hashes that holds `expected` members on average.
+template <typename HashedVisitor>
 Status VisitRandomHashes(const Collection& collection, std::uint64_t expected,
                          const HashedVisitor& visit) {
   const std::uint64_t first = collection.records().random().Next();
@@ -145,17 +144,23 @@ Status VisitRandomHashes(const Collection& collection, std::uint64_t expected,
   return VisitHashes(collection, first, first + width, visit);
 }
 
-// Passes a member to `visit`, after reading its name if the key holds only a digest.
-Result<bool> VisitWithName(const Collection& collection, MemberKeyParts key, std::string_view value,
-                           const MemberVisitor& visit) {
-  if (!IsNameDigest(collection, key.hash, key.name)) return visit(key.name, value);
-  return VisitLongName(collection, key.name,
+[[gnu::cold]] Result<bool> VisitDigest(const Collection& collection, std::string_view digest,
+                                       std::string_view value, const MemberVisitor& visit) {
+  return VisitLongName(collection, digest,
                        [&](std::string_view name) { return visit(name, value); });
 }
 
-HashedVisitor ReadingNames(const Collection& collection, const MemberVisitor& visit) {
+// Passes a member to `visit`, after reading its name if the key holds only a digest.
+inline Result<bool> VisitWithName(const Collection& collection, std::uint64_t hash,
+                                  std::string_view name, std::string_view value,
+                                  const MemberVisitor& visit) {
+  return IsNameDigest(collection, hash, name) ? VisitDigest(collection, name, value, visit)
+                                              : visit(name, value);
+}
+
+auto ReadingNames(const Collection& collection, const MemberVisitor& visit) {
   return [&collection, &visit](std::uint64_t hash, std::string_view name, std::string_view value) {
-    return VisitWithName(collection, {hash, name}, value, visit);
+    return VisitWithName(collection, hash, name, value, visit);
   };
 }
 
@@ -287,7 +292,7 @@ Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cu
         }
         cursor = member_cursor;
         ++visited;
-        RETURN_IF_ERROR(VisitWithName(collection, {hash, name}, value, visit));
+        RETURN_IF_ERROR(VisitWithName(collection, hash, name, value, visit));
         return true;
       }));
   return next;
@@ -301,13 +306,13 @@ Result<std::uint64_t> ScanMembersBackward(const Collection& collection, std::uin
   const Generations generations = Generations::Of(collection.metadata);
   const std::uint64_t unmoved = generations.first_unmoved_hash();
   std::uint64_t visited = 0;
-  const HashedVisitor take = [&](std::uint64_t hash, std::string_view name,
-                                 std::string_view value) -> Result<bool> {
+  const auto take = [&](std::uint64_t hash, std::string_view name,
+                        std::string_view value) -> Result<bool> {
     // Members with the same cursor must be in the same page.
     if (visited >= count && hash >> kBitsBelowCursor != cursor) return false;
     cursor = hash >> kBitsBelowCursor;
     ++visited;
-    RETURN_IF_ERROR(VisitWithName(collection, {hash, name}, value, visit));
+    RETURN_IF_ERROR(VisitWithName(collection, hash, name, value, visit));
     return true;
   };
   for (std::uint64_t last = (cursor << kBitsBelowCursor) - 1;; last = unmoved - 1) {
@@ -343,10 +348,10 @@ Result<Member> RandomMember(const Collection& collection) {
     chosen = {std::string(name), std::string(value)};
     return false;
   };
-  const HashedVisitor choose = [&](std::uint64_t hash, std::string_view name,
-                                   std::string_view value) -> Result<bool> {
+  const auto choose = [&](std::uint64_t hash, std::string_view name,
+                          std::string_view value) -> Result<bool> {
     if (skips-- > 0) return true;
-    return VisitWithName(collection, {hash, name}, value, keep);
+    return VisitWithName(collection, hash, name, value, keep);
   };
   for (int i = 0; count > kFewMembers && !chosen && i < kAttempts; ++i) {
     skips = random.Uniform(kPositions);
