@@ -9,6 +9,7 @@
 #include <span>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/try.h"
@@ -139,7 +140,7 @@ std::size_t CountNode::FindLabel(std::string_view key) const {
   std::size_t low = 0;
   for (std::size_t high = size_; high - low > 1;) {
     const std::size_t middle = (low + high) / 2;
-    (label(middle) <= key ? low : high) = middle;
+    (BytesLess(key, label(middle)) ? high : low) = middle;
   }
   return low;
 }

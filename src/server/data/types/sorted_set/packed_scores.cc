@@ -38,14 +38,30 @@ std::size_t PackedOffsetOf(const Collection& collection, std::string_view key) {
 }  // namespace
 
 Result<std::vector<std::string_view>> UnpackSortKeys(const Collection& collection) {
+  return UnpackSortKeys(collection, {0, collection.metadata.count});
+}
+
+// Only a range that includes the last member lets the search check the count.
+Result<std::vector<std::string_view>> UnpackSortKeys(const Collection& collection,
+                                                     RankRange ranks) {
   std::vector<std::string_view> keys;
-  keys.reserve(
-      std::min(collection.metadata.count, collection.metadata.payload.size() / kScoreSize));
+  keys.reserve(std::min(ranks.size(), collection.metadata.payload.size() / kScoreSize));
+  const std::uint64_t end = ranks.end == collection.metadata.count ? UINT64_MAX : ranks.end;
+  std::uint64_t rank = 0;
   RETURN_IF_ERROR(FindPackedKey(collection, [&](std::string_view key) {
-    keys.push_back(key);
-    return false;
+    if (rank >= ranks.begin) keys.emplace_back(key.data(), key.size());
+    return ++rank == end;
   }));
   return keys;
+}
+
+Result<std::uint64_t> CountPackedBelow(const Collection& collection, std::string_view key) {
+  std::uint64_t below = 0;
+  RETURN_IF_ERROR(FindPackedKey(collection, [&](std::string_view other) {
+    return !BytesLess(other, key) || ++below > collection.metadata.count;
+  }));
+  if (below <= collection.metadata.count) return below;
+  return collection.Damaged("the count in its metadata differs from its packed members");
 }
 
 Result<std::optional<std::string_view>> FindPackedMember(const Collection& collection,
@@ -55,15 +71,23 @@ Result<std::optional<std::string_view>> FindPackedMember(const Collection& colle
 }
 
 Status InsertPackedKey(Collection& collection, std::string_view key) {
-  ASSIGN_OR_RETURN(const auto next,
-                   FindPackedKey(collection, [&](std::string_view other) { return other > key; }));
+  ASSIGN_OR_RETURN(const auto next, FindPackedKey(collection, [&](std::string_view other) {
+                     return BytesLess(key, other);
+                   }));
   std::string& payload = collection.metadata.payload;
   const std::size_t offset = next ? PackedOffsetOf(collection, *next) : payload.size();
-  std::string entry;
-  PutLengthPrefixed(entry, key);
-  payload.insert(offset, entry);
+  payload.insert(offset, static_cast<std::size_t>(VarintLength(key.size())) + key.size(), '\0');
+  key.copy(StoreVarint64(&payload[offset], key.size()), key.size());
   ++collection.metadata.count;
   return OkStatus();
+}
+
+void AppendPackedMember(Collection& collection, std::uint64_t code, std::string_view member) {
+  std::string& payload = collection.metadata.payload;
+  PutVarint64(payload, kScoreSize + member.size());
+  AppendBigEndian(payload, code);
+  payload += member;
+  ++collection.metadata.count;
 }
 
 void ErasePackedKeys(Collection& collection, std::string_view first, std::string_view last,

@@ -16,6 +16,10 @@ namespace beachdb::types {
 
 // Returns all sort keys.
 Result<std::vector<std::string_view>> UnpackSortKeys(const Collection& collection);
+// Returns the sort keys with these ranks. REQUIRES: ranks.end is at most the number of members.
+Result<std::vector<std::string_view>> UnpackSortKeys(const Collection& collection, RankRange ranks);
+// Returns the number of sort keys that are less than `key`.
+Result<std::uint64_t> CountPackedBelow(const Collection& collection, std::string_view key);
 // Returns the sort key of `member`, or nullopt if it is absent.
 Result<std::optional<std::string_view>> FindPackedMember(const Collection& collection,
                                                          std::string_view member);
@@ -23,6 +27,8 @@ Result<std::optional<std::string_view>> FindPackedMember(const Collection& colle
 // These functions also update the count in the metadata.
 // REQUIRES: the member is absent.
 Status InsertPackedKey(Collection& collection, std::string_view key);
+// REQUIRES: the member is absent, and sorts after all others.
+void AppendPackedMember(Collection& collection, std::uint64_t code, std::string_view member);
 // Removes the `count` adjacent keys from `first` to `last`, which are views of the payload.
 void ErasePackedKeys(Collection& collection, std::string_view first, std::string_view last,
                      std::uint64_t count);

@@ -11,15 +11,10 @@
 namespace beachdb::types {
 namespace {
 
-std::uint64_t CountPackedBelow(const std::vector<std::string_view>& keys, std::string_view key) {
-  return static_cast<std::uint64_t>(std::lower_bound(keys.begin(), keys.end(), key) - keys.begin());
-}
-
-Status VisitPackedRanks(const std::vector<std::string_view>& keys, RankRange ranks, ScanOrder order,
-                        const ScoreVisitor& visit) {
-  for (std::uint64_t i = 0; i < ranks.size(); ++i) {
-    const std::string_view key =
-        keys[order == ScanOrder::kForward ? ranks.begin + i : ranks.end - 1 - i];
+Status VisitPackedKeys(const std::vector<std::string_view>& keys, ScanOrder order,
+                       const ScoreVisitor& visit) {
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const std::string_view key = keys[order == ScanOrder::kForward ? i : keys.size() - 1 - i];
     ASSIGN_OR_RETURN(const bool wants_more, visit(MemberOfSortKey(key), ScoreOfSortKey(key)));
     if (!wants_more) break;
   }
@@ -67,8 +62,7 @@ Result<std::uint64_t> SortedSet::CountBelow(std::string_view key) {
     ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
     return PlacedKeys(collection_, *index).CountBelow(key);
   }
-  ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
-  return CountPackedBelow(keys, key);
+  return CountPackedBelow(collection_, key);
 }
 
 Result<RankRange> SortedSet::RanksOf(const SortKeyRange& range) {
@@ -123,8 +117,8 @@ Status SortedSet::VisitRanks(RankRange ranks, ScanOrder order, const ScoreVisito
     ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
     return index->VisitRanks(ranks, order, DecodingKeys(visit));
   }
-  ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
-  return VisitPackedRanks(keys, ranks, order, visit);
+  ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_, ranks));
+  return VisitPackedKeys(keys, order, visit);
 }
 
 Status SortedSet::VisitRange(const SortKeyRange& range, ScanOrder order,
@@ -136,9 +130,8 @@ Status SortedSet::VisitRange(const SortKeyRange& range, ScanOrder order,
     ASSIGN_OR_RETURN(const std::string to, keys.BoundOf(range.to));
     return index->VisitKeys(from, to, order, DecodingKeys(visit));
   }
-  ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
-  return VisitPackedRanks(
-      keys, {CountPackedBelow(keys, range.from), CountPackedBelow(keys, range.to)}, order, visit);
+  ASSIGN_OR_RETURN(const RankRange ranks, RanksOf(range));
+  return VisitRanks(ranks, order, visit);
 }
 
 Result<std::uint64_t> SortedSet::Scan(std::uint64_t cursor, std::uint64_t count,
@@ -239,9 +232,9 @@ Status SortedSet::RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisit
     return Clear();
   }
   if (!collection_.has_body()) {
-    ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
-    RETURN_IF_ERROR(VisitPackedRanks(keys, ranks, order, report));
-    ErasePackedKeys(collection_, keys[ranks.begin], keys[ranks.end - 1], ranks.size());
+    ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_, ranks));
+    RETURN_IF_ERROR(VisitPackedKeys(keys, order, report));
+    ErasePackedKeys(collection_, keys.front(), keys.back(), ranks.size());
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const bool defers, ShouldDefer(ranks));
