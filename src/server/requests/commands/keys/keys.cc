@@ -156,8 +156,8 @@ Status FlushKeys(Call& call) {
 }
 
 // Returns the encoding that Redis would report for a similar value. The answer exists only for
-// compatibility, but it tells whether a collection is packed into its metadata.
-Result<std::string_view> EncodingOf(const Value& value) {
+// compatibility, but it tells whether a collection stays packed into its metadata when it changes.
+Result<std::string_view> EncodingOf(const Value& value, types::InlineLimits limits) {
   using enum types::Type;
   constexpr std::size_t kEmbeddedBytesMax = 44;
   if (!value.is_metadata) {
@@ -167,8 +167,11 @@ Result<std::string_view> EncodingOf(const Value& value) {
   ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value.bytes));
   if (metadata.type == kString || metadata.type == kJson || metadata.type == kBloom)
     return std::string_view("raw");
+  const bool may_be_result = metadata.type == kSet || metadata.type == kSortedSet;
+  const bool is_small =
+      metadata.id == 0 && (!may_be_result || limits.Allow(metadata.count, metadata.payload.size()));
   return std::string_view(metadata.type == kStream      ? "stream"
-                          : metadata.id == 0            ? "listpack"
+                          : is_small                    ? "listpack"
                           : metadata.type == kList      ? "quicklist"
                           : metadata.type == kSortedSet ? "skiplist"
                                                         : "hashtable");
@@ -200,7 +203,8 @@ Status Object(Call& call) {
   if (subcommand == "idletime") return ReplyIdleTime(call, call.args[2]);
   if (subcommand == "freq") return ReplyFrequency(call, call.args[2]);
   if (subcommand != "encoding") return call.ReplyInteger(1);
-  ASSIGN_OR_RETURN(const std::string_view encoding, EncodingOf(*value));
+  ASSIGN_OR_RETURN(const std::string_view encoding,
+                   EncodingOf(*value, call.records().inline_limits()));
   return call.ReplyValue(Value{encoding});
 }
 
