@@ -46,13 +46,15 @@ struct NodeLimits {
   std::size_t bytes;
   std::size_t children_of_any_size;  // This many children fit regardless of their bytes.
 
-  bool Allow(std::span<const CountNode::Child> node_children) const {
+  bool Allow(std::size_t count, std::size_t label_bytes) const {
     constexpr std::size_t kUsualOverhead = 6;
-    if (node_children.size() > children) return false;
-    std::size_t node_bytes = 0;
-    for (const CountNode::Child& child : node_children)
-      node_bytes += child.label.size() + kUsualOverhead;
-    return node_bytes <= bytes || node_children.size() <= children_of_any_size;
+    return count <= children &&
+           (label_bytes + count * kUsualOverhead <= bytes || count <= children_of_any_size);
+  }
+  bool Allow(std::span<const CountNode::Child> node_children) const {
+    std::size_t label_bytes = 0;
+    for (const CountNode::Child& child : node_children) label_bytes += child.label.size();
+    return Allow(node_children.size(), label_bytes);
   }
 };
 
@@ -63,6 +65,9 @@ constexpr NodeLimits kMergedNode = {48, 12288, 5};
 constexpr NodeLimits kSparseNode = {15, 4096, 1};
 constexpr NodeLimits kFullRoot = {32, 512, 0};
 constexpr NodeLimits kCollapsedRoot = {16, 256, 0};
+
+// The work of changing the shape of a node, for each of its children.
+constexpr std::uint64_t kWorkPerChild = 40;
 
 template <typename Vector>
 auto IteratorAt(Vector& vector, std::size_t index) {
@@ -134,6 +139,30 @@ void CountNode::EncodeCounts(std::string& out) const {
 bool CountNode::SetCount(std::size_t i, std::uint64_t count) {
   total_ += count - std::exchange(slots_[i].count, count);
   return std::exchange(omitted_, i) != i;
+}
+
+void CountNode::InsertLeaf(std::size_t i, const Child& leaf) {
+  std::string encoded;
+  PutLengthPrefixed(encoded, leaf.label);
+  const std::uint32_t offset = OffsetOfLeaf(i);
+  const auto size = static_cast<std::uint32_t>(encoded.size());
+  labels_.insert(offset, encoded);
+  std::copy_backward(IteratorAt(slots_, i), IteratorAt(slots_, size_),
+                     IteratorAt(slots_, size_ + 1));
+  const auto label_size = static_cast<std::uint32_t>(leaf.label.size());
+  slots_[i] = {offset + size - label_size, label_size, leaf.count, 0};
+  omitted_ = i;
+  total_ += leaf.count;
+  for (++size_; ++i < size_;) slots_[i].label_offset += size;
+}
+
+void CountNode::EraseLeaf(std::size_t i) {
+  const std::uint32_t offset = OffsetOfLeaf(i), size = OffsetOfLeaf(i + 1) - offset;
+  labels_.erase(offset, size);
+  total_ -= slots_[i].count;
+  std::copy(IteratorAt(slots_, i + 1), IteratorAt(slots_, size_), IteratorAt(slots_, i));
+  omitted_ = 0;
+  for (--size_; i < size_; ++i) slots_[i].label_offset -= size;
 }
 
 std::size_t CountNode::FindLabel(std::string_view key) const {
@@ -261,6 +290,11 @@ Status CountTree::WriteCounts(std::uint64_t id, const CountNode& node) {
   return collection_->Put(NodeKey(id, NodeRecord::kCounts), counts_);
 }
 
+Status CountTree::WriteNode(std::uint64_t id, const CountNode& node) {
+  RETURN_IF_ERROR(collection_->Put(NodeKey(id, NodeRecord::kLabels), node.encoded_labels()));
+  return WriteCounts(id, node);
+}
+
 Status CountTree::SetCountAt(std::size_t depth, std::uint64_t count) {
   for (;; --depth) {
     Step& step = path_[depth];
@@ -315,9 +349,7 @@ Status CountTree::Check() {
 // nodes have empty labels.
 
 Status CountTree::SetLabel(std::string_view label) {
-  Children children = path_.back().node->Children();
-  children[path_.back().index].label = label;
-  return ReplaceLeaves(std::move(children), rank_);
+  return ReplaceLeaf(path_.back().index, 1, CountNode::Child{std::string(label), count()}, rank_);
 }
 
 Status CountTree::InsertBefore(std::string_view label, std::uint64_t count) {
@@ -332,15 +364,40 @@ Status CountTree::InsertAfter(std::string_view label, std::uint64_t count) {
 Status CountTree::Insert(std::size_t index, std::string_view label, std::uint64_t count,
                          std::uint64_t rank) {
   CHECK(count > 0);
-  Children children = path_.back().node->Children();
-  children.insert(IteratorAt(children, index), {std::string(label), count});
-  return ReplaceLeaves(std::move(children), rank);
+  return ReplaceLeaf(index, 0, CountNode::Child{std::string(label), count}, rank);
 }
 
-Status CountTree::Erase() {
-  Children children = path_.back().node->Children();
-  children.erase(IteratorAt(children, path_.back().index));
-  return ReplaceLeaves(std::move(children), rank_);
+Status CountTree::Erase() { return ReplaceLeaf(path_.back().index, 1, std::nullopt, rank_); }
+
+Status CountTree::ReplaceLeaf(std::size_t index, std::size_t removed,
+                              std::optional<CountNode::Child> added, std::uint64_t new_rank) {
+  const std::size_t depth = path_.size() - 1;
+  CountNode& node = *path_.back().node;
+  const std::size_t size = node.size() - removed + (added ? 1 : 0);
+  std::size_t label_bytes = added ? added->label.size() : 0;
+  for (std::size_t i = 0; i < node.size(); ++i) label_bytes += node.label(i).size();
+  if (removed > 0) label_bytes -= node.label(index).size();
+  // Most changes neither split, merge nor relabel the node, so it can change in place.
+  const bool keeps_shape =
+      size > 0 && (depth == 0 ? kFullRoot.Allow(size, label_bytes)
+                              : kFullNode.Allow(size, label_bytes) &&
+                                    (added || !kSparseNode.Allow(size, label_bytes)) &&
+                                    path_[depth - 1].node->size() > 1 &&
+                                    (index > 0 || labels_ == Labels::kUnordered));
+  if (!keeps_shape) {
+    Children children = node.Children();
+    children.erase(IteratorAt(children, index), IteratorAt(children, index + removed));
+    if (added) children.insert(IteratorAt(children, index), *std::move(added));
+    return ReplaceChildren(depth, std::move(children), new_rank);
+  }
+  RETURN_IF_ERROR(collection_->records().Spend(size * kWorkPerChild));
+  if (removed > 0) node.EraseLeaf(index);
+  if (added) node.InsertLeaf(index, *added);
+  if (depth > 0) {
+    RETURN_IF_ERROR(WriteNode(path_.back().id, node));
+    RETURN_IF_ERROR(SetCountAt(depth - 1, node.total()));
+  }
+  return SeekRank(std::min(new_rank, total() - 1));
 }
 
 Result<std::uint64_t> CountTree::EraseLeaves(std::uint64_t limit) {
@@ -360,7 +417,6 @@ Result<std::uint64_t> CountTree::EraseLeaves(std::uint64_t limit) {
 }
 
 Status CountTree::ReplaceChildren(std::size_t depth, Children children, std::uint64_t new_rank) {
-  constexpr std::uint64_t kWorkPerChild = 40;
   RETURN_IF_ERROR(collection_->records().Spend(children.size() * kWorkPerChild));
   RETURN_IF_ERROR(Rebalance(depth, std::move(children)));
   for (Step& step : path_) step.id = 0;
@@ -420,8 +476,7 @@ Result<CountTree::Children> CountTree::WriteNodes(std::uint64_t id, const Childr
     CountNode node;
     node.Assign(part, 0);
     left_nodes_.Drop(id);
-    RETURN_IF_ERROR(collection_->Put(NodeKey(id, NodeRecord::kLabels), node.encoded_labels()));
-    RETURN_IF_ERROR(WriteCounts(id, node));
+    RETURN_IF_ERROR(WriteNode(id, node));
     entries.push_back({labels_ == Labels::kOrdered ? part.front().label : "", node.total(), id});
   }
   return entries;

@@ -67,6 +67,9 @@ class CountNode {
 
   // Changes the count of a child. Returns whether that changes the encoded counts.
   bool SetCount(std::size_t i, std::uint64_t count);
+  // These two functions change a node of height 0. It must end with 1 to kMaxChildren children.
+  void InsertLeaf(std::size_t i, const Child& leaf);
+  void EraseLeaf(std::size_t i);
   // Returns the last child whose label is at most `key`, or the first child if there is none.
   std::size_t FindLabel(std::string_view key) const;
 
@@ -77,6 +80,11 @@ class CountNode {
     std::uint64_t count;
     std::uint64_t id;
   };
+
+  // Returns the offset in labels_ at which leaf i begins, or would begin.
+  std::uint32_t OffsetOfLeaf(std::size_t i) const {
+    return i == 0 ? 0 : slots_[i - 1].label_offset + slots_[i - 1].label_size;
+  }
 
   std::string labels_;
   std::size_t size_ = 0;
@@ -203,14 +211,15 @@ class CountTree {
   // Loads the chosen child of the node at `depth` into the path.
   Status Descend(std::size_t depth);
   Status WriteCounts(std::uint64_t id, const CountNode& node);
+  Status WriteNode(std::uint64_t id, const CountNode& node);
   // Sets the count of the chosen child at `depth`, and corrects the ancestors.
   Status SetCountAt(std::size_t depth, std::uint64_t count);
 
   // These functions change the shape of the tree.
   Status Insert(std::size_t index, std::string_view label, std::uint64_t count, std::uint64_t rank);
-  Status ReplaceLeaves(Children children, std::uint64_t new_rank) {
-    return ReplaceChildren(path_.size() - 1, std::move(children), new_rank);
-  }
+  // Replaces 0 or 1 leaves at `index` of the cursor's lowest node by `added`, if that has a value.
+  Status ReplaceLeaf(std::size_t index, std::size_t removed, std::optional<CountNode::Child> added,
+                     std::uint64_t new_rank);
   Status ReplaceChildren(std::size_t depth, Children children, std::uint64_t new_rank);
   Status Rebalance(std::size_t depth, Children children);
   Status MergeWithSibling(std::size_t depth, Children& children, Children& siblings,
