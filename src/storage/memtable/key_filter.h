@@ -31,6 +31,7 @@ class KeyFilter {
     Word& word = words_[IndexOf(hash)];
     word.store(word.load(std::memory_order_relaxed) | BitsOf(hash), std::memory_order_relaxed);
   }
+  void Prefetch(std::uint64_t hash) const { __builtin_prefetch(&words_[IndexOf(hash)]); }
   bool MayContain(std::uint64_t hash) const {
     const std::uint64_t bits = BitsOf(hash);
     return (words_[IndexOf(hash)].load(std::memory_order_relaxed) & bits) == bits;

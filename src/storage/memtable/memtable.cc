@@ -37,17 +37,17 @@ MemTable::MemTable(MemTableKind kind, std::size_t full_bytes, PagePool* pool)
 // unnecessary, because a memtable has no readers left when it is destroyed.
 MemTable::~MemTable() { delete ranges_.load(std::memory_order_relaxed); }
 
-// Prefetches the radix tree nodes that will be visited when the next keys of the batch are
-// inserted. The prefetch is skipped if the first four of those keys are in ascending order.
-// Sequential keys visit mostly the same nodes, which are already in the CPU cache.
+// Prefetches the words of the filter and the radix tree nodes that the next keys of the batch need.
+// It skips the nodes if the first four of those keys are in ascending order. Sequential keys visit
+// mostly the same nodes, which are already in the CPU cache.
 void MemTable::PrefetchNext(BatchReader reader) const {
   std::array<std::string_view, RadixTree::kPrefetchMax> keys;
   std::size_t count = 0;
   for (BatchOp op; count < keys.size() && reader.Next(op);) {
     keys[count++] = op.key;
-    if (count == 4 && std::is_sorted(keys.begin(), keys.begin() + 4)) return;
+    filter_.Prefetch(Hash64(op.key));
   }
-  if (count >= 4) Prefetch({keys.data(), count});
+  if (count >= 4 && !std::is_sorted(keys.begin(), keys.begin() + 4)) Prefetch({keys.data(), count});
 }
 
 void MemTable::Apply(std::string_view batch, Seqno first_seqno) {

@@ -66,6 +66,7 @@ class MemTable {
   // Checks the memtable's Bloom filter for a key whose Hash64 is `hash`. Returns false if the key
   // is certainly absent, and true if it may be present.
   bool MayContain(std::uint64_t hash) const { return filter_.MayContain(hash); }
+  void PrefetchFilter(std::uint64_t hash) const { filter_.Prefetch(hash); }
   // Looks up the newest version of `key` with seqno <= snapshot, which may be a tombstone. Returns
   // true and fills `hit` if there is one.
   bool Get(std::string_view key, Seqno snapshot, MemHit* hit) const;

@@ -400,6 +400,8 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
   NoReadNotes notes;
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     FindCandidates(answers.Key(base + i), lookups[i].candidates);
+    state_.active->PrefetchFilter(lookups[i].candidates.hash);
+    for (const auto& waiting : state_.waiting) waiting->PrefetchFilter(lookups[i].candidates.hash);
   }
   if (!state_.active->empty()) PrefetchFromMemTable(lookups);
   std::uint64_t filter_negatives = 0;

@@ -29,6 +29,7 @@ class RangeIndex {
     undo_.push_back({number, from, false});
     undo_.push_back({number, to, false});
   }
+  bool empty() const { return starts_.empty(); }
   // Returns the number of the latest range that covers `key`, or nullopt if no range does.
   Number Find(std::string_view key) const {
     const auto next = starts_.upper_bound(key);

@@ -76,8 +76,10 @@ const Change* WriteSet::Find(std::string_view key) {
   for (WriteSet* set = this; set != nullptr; set = set->below) {
     set->Index();
     const std::uint32_t latest = set->latest_.Find(key, hash);
-    const RangeIndex::Number range = set->ranges_.Find(key);
-    if (range && (latest == KeyIndex::kNone || *range > latest)) return &set->changes_[*range];
+    if (!set->ranges_.empty()) [[unlikely]] {
+      const RangeIndex::Number range = set->ranges_.Find(key);
+      if (range && (latest == KeyIndex::kNone || *range > latest)) return &set->changes_[*range];
+    }
     if (latest != KeyIndex::kNone) return &set->changes_[latest];
   }
   return nullptr;

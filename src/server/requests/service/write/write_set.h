@@ -94,8 +94,14 @@ class KeyIndex {
   }
   void Resize(std::size_t slots) {
     slots_.assign(slots, kNone);
-    entries_.reserve(slots_.size() / 2);
-    for (std::size_t i = 0; i < entries_.size(); ++i) Link(i);
+    entries_.reserve(slots / 2);
+    for (std::uint32_t i = 0; i < entries_.size(); ++i) {
+      const Entry& entry = entries_[i];
+      if (entry.key.empty()) continue;
+      std::size_t slot = entry.hash & (slots - 1);
+      while (slots_[slot] != entry.replaced) slot = (slot + 1) & (slots - 1);
+      slots_[slot] = i;
+    }
   }
 
   std::vector<Entry> entries_;
