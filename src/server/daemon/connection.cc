@@ -296,6 +296,7 @@ bool Connection::RunRead(service::Evaluator& evaluator, std::size_t planned, std
 }
 
 void Connection::OnComplete(const service::PipelineRef& pipeline) {
+  must_send_ = true;
   unsent_pops_.AddOpaqueElements(*pipeline, unsent());
   AfterRun(dispatcher_.OnComplete(*pipeline));
 }
@@ -414,9 +415,20 @@ void Connection::Send() {
   }
 }
 
+// A client that has sent reads and then a write waits for all their replies. Sending them together
+// saves a system call, and a wake-up of the client. Later writes must not delay the replies
+// further.
+bool Connection::HoldsRepliesForWrite() const {
+  return dispatcher_.runs_plain_write() && !must_send_ && !interest_.write &&
+         unsent() <= Budget::kSmall && phase_ == Phase::kOpen && !peer_lost_ &&
+         session_.subscriptions().empty() && !tracks();
+}
+
 bool Connection::Flush(net::Poller& poller) {
   const bool had_peer = !peer_lost_;
-  Send();
+  const bool holds_replies = HoldsRepliesForWrite();
+  must_send_ = false;
+  if (!holds_replies) Send();
   if (phase_ == Phase::kClosing) {
     Consume(in_, parsed_ = in_.size());
     const bool awaits_reset =
@@ -445,9 +457,9 @@ bool Connection::Flush(net::Poller& poller) {
           (unsent() > 0 || is_blocked ? Window() : std::min(Window(), Pipeline::kBytesMax));
   // The client may be gone without the server noticing, so it must not take an element.
   if (is_blocked && !wants_input) EndWaits(service::WaitEnd::kInputFull);
-  const net::Interest interest{
-      .read = !input_ended_ && wants_input,
-      .write = (unsent() > 0 && !awaits_other_nodes()) || stream_->handshake_wants_to_write()};
+  const net::Interest interest{.read = !input_ended_ && wants_input,
+                               .write = (unsent() > 0 && !awaits_other_nodes() && !holds_replies) ||
+                                        stream_->handshake_wants_to_write()};
   if (interest.read && !interest_.read) reading_since_ = loop_.now;
   if (interest != std::exchange(interest_, interest) &&
       !poller.Watch(stream_->descriptor(), id(), interest).ok())
@@ -523,7 +535,10 @@ bool Connection::Sweep() {
     return true;
   }
   if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
-  if (has_pending()) return must_poll || gone();
+  if (has_pending()) {
+    must_send_ = must_send_ || unsent() > 0;
+    return must_poll || must_send_ || gone();
+  }
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
   const bool idle = is_idle();
   if (phase_ == Phase::kLingering &&

@@ -170,6 +170,9 @@ class Connection {
   bool IsPausedByAdmin();
   void SetPausedUntil(std::uint64_t until);
   bool DropIfStalled();
+  // Returns whether the queued replies wait for the end of a write, or at most until the next
+  // Sweep.
+  bool HoldsRepliesForWrite() const;
   void Send();
   void Account();
 
@@ -232,6 +235,7 @@ class Connection {
   bool input_ended_ = false;  // true if the client will send nothing more
   bool peer_lost_ = false;
   bool paused_ = false;
+  bool must_send_ = false;  // true if the next Flush must not hold the replies back
   // True if the next request has begun to arrive before the client had all earlier replies.
   bool is_pipelined_ = false;
   bool holds_pop_ = false;  // true if the next request would take jobs, and is held back

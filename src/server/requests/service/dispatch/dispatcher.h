@@ -77,6 +77,11 @@ class Dispatcher {
 
   std::size_t runs() const { return runs_.size(); }
   bool has_ordered_run() const { return !runs_.empty() && !runs_.back().is_unordered(); }
+  // Returns whether the ordered run is a write that does not wait for data.
+  bool runs_plain_write() const {
+    return has_ordered_run() && runs_.back().pipeline()->route == Route::kWrite &&
+           !runs_.back().may_block();
+  }
   // Returns whether later commands of the pipeline have already run on other shards.
   bool holds_replies_of(const Pipeline& pipeline) const { return router_ && pipeline.next > 0; }
   // Returns whether Poll must be called each time that the loop is woken.
