@@ -287,13 +287,15 @@ Status BitPos(Call& call) {
 }
 
 Status BitOp(Call& call) {
-  ASSIGN_OR_RETURN(const std::string result, CombineBitmaps(call));
+  ASSIGN_OR_RETURN(std::string result, CombineBitmaps(call));
   call.reply.Integer(std::ssize(result));
   const std::string_view destination = call.args[2];
   ASSIGN_OR_RETURN(const Found old, call.Inspect(2));
   RETURN_IF_ERROR(ClearDestination(call, destination, old, types::Type::kString, result.size()));
   if (result.empty()) return OkStatus();
-  RETURN_IF_ERROR(call.Put(destination, {result}));
+  ASSIGN_OR_RETURN(std::string* const kept, call.NewBuffer(result.size()));
+  kept->swap(result);
+  RETURN_IF_ERROR(call.Put(destination, {*kept}));
   return call.Notify(kStringEvent, "set", destination);
 }
 

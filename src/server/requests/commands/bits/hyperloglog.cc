@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
-#include <cstring>
 #include <numbers>
 
 #include "base/coding.h"
@@ -152,6 +151,7 @@ Status HyperLogLog::MergeSparse(std::string_view runs) {
 bool HyperLogLog::Add(Observation observation) {
   if (registers_[observation.index] >= observation.rank) return false;
   registers_[observation.index] = observation.rank;
+  raised_[observation.index / 64] |= std::uint64_t{1} << observation.index % 64;
   return true;
 }
 
@@ -169,14 +169,16 @@ std::int64_t HyperLogLog::Count() const {
 }
 
 bool HyperLogLog::AppendSparse(std::string& out) const {
-  const std::uint8_t* const registers = registers_.data();
-  constexpr std::uint8_t kZeros[16] = {};
+  const auto next_raised = [this](std::size_t from) {
+    std::size_t word = from / 64;
+    std::uint64_t bits = raised_[word] >> from % 64 << from % 64;
+    while (bits == 0 && ++word < raised_.size()) bits = raised_[word];
+    return bits == 0 ? kRegisters : 64 * word + static_cast<std::size_t>(std::countr_zero(bits));
+  };
   for (std::size_t begin = 0, end = 0; begin < kRegisters; begin = end) {
-    const std::size_t rank = registers[begin];
-    const std::size_t limit = rank == 0 ? kRegisters : std::min(begin + kValueRunMax, kRegisters);
-    while (end + sizeof kZeros <= limit && std::memcmp(registers + end, kZeros, sizeof kZeros) == 0)
-      end += sizeof kZeros;
-    while (end < limit && registers[end] == rank) ++end;
+    const std::size_t rank = registers_[begin];
+    if (rank == 0) end = next_raised(begin);
+    while (end < std::min(begin + kValueRunMax, kRegisters) && registers_[end] == rank) ++end;
     const std::size_t extra = end - begin - 1;
     if (rank != 0) {
       out += static_cast<char>(kValueRun + (rank - 1) * kValueRunMax + extra);

@@ -63,6 +63,8 @@ class HyperLogLog {
   bool AppendSparse(std::string& out) const;
 
   std::array<std::uint8_t, kRegisters> registers_ = {};
+  // One bit for each register that Add has raised. A sparse value then need not search for them.
+  std::array<std::uint64_t, kRegisters / 64> raised_ = {};
   bool is_dense_ = false;
 };
 
