@@ -17,7 +17,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <functional>
 #include <iostream>
 #include <memory>
@@ -127,25 +126,44 @@ ProcessorCounts Processors() {
   return {online, static_cast<std::uint64_t>(CPU_COUNT(&allowed))};
 }
 
+// Returns the fields that never change.
+service::ProcessUsage DescribeProcess() {
+  utsname system{};
+  ::uname(&system);
+  std::error_code no_proc;  // The path is empty without /proc.
+  return {.machine_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * ::getpagesize(),
+          .os = std::string(system.sysname) + " " + system.release + " " + system.machine,
+          .executable = std::filesystem::read_symlink("/proc/self/exe", no_proc),
+          .is_supervised = std::getenv("NOTIFY_SOCKET") != nullptr};
+}
+
+// Returns the resident memory without the pages of files, or 0 without /proc.
+std::uint64_t ResidentBytes() {
+  const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  if (statm < 0) return 0;
+  char text[128] = {};
+  const ssize_t got = ::read(statm, text, sizeof text - 1);
+  ::close(statm);
+  if (got <= 0) return 0;
+  char* next = text;
+  std::uint64_t pages[3] = {};  // all, the resident ones, and those of files
+  for (std::uint64_t& count : pages) count = std::strtoull(next, &next, 10);
+  return (pages[1] - pages[2]) * ::getpagesize();
+}
+
 service::ProcessUsage UsageOfProcess() {
-  std::uint64_t all = 0, resident = 0, file_backed = 0;  // counted in pages
-  std::ifstream("/proc/self/statm") >> all >> resident >> file_backed;
+  static const service::ProcessUsage description = DescribeProcess();
   rusage used{};
   ::getrusage(RUSAGE_SELF, &used);
   const auto micros = [](timeval time) {
     return static_cast<std::uint64_t>(time.tv_sec * 1'000'000 + time.tv_usec);
   };
-  utsname system{};
-  ::uname(&system);
-  std::error_code no_proc;  // The path is empty without /proc.
-  return {.id = static_cast<std::uint64_t>(::getpid()),
-          .resident_bytes = (resident - file_backed) * ::getpagesize(),
-          .user_micros = micros(used.ru_utime),
-          .system_micros = micros(used.ru_stime),
-          .machine_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * ::getpagesize(),
-          .os = std::string(system.sysname) + " " + system.release + " " + system.machine,
-          .executable = std::filesystem::read_symlink("/proc/self/exe", no_proc),
-          .is_supervised = std::getenv("NOTIFY_SOCKET") != nullptr};
+  service::ProcessUsage usage = description;
+  usage.id = static_cast<std::uint64_t>(::getpid());
+  usage.resident_bytes = ResidentBytes();
+  usage.user_micros = micros(used.ru_utime);
+  usage.system_micros = micros(used.ru_stime);
+  return usage;
 }
 
 // Sends a state such as "READY=1" to systemd, as sd_notify(3) does. Does nothing if NOTIFY_SOCKET
@@ -169,7 +187,7 @@ Status NotifySupervisor(std::string_view state) {
 // exceeds `accounted`, the number of bytes known to be in use, by more than 16 MiB.
 void ReleaseFreeMemory(std::uint64_t accounted) {
   constexpr std::uint64_t kSlack = 16u << 20;  // allows for stacks and other fixed costs
-  if (UsageOfProcess().resident_bytes > accounted + kSlack) ::malloc_trim(0);
+  if (ResidentBytes() > accounted + kSlack) ::malloc_trim(0);
 }
 
 // Reads and returns one line of standard input. On a terminal, shows the prompt and hides the

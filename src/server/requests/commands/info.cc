@@ -1,5 +1,6 @@
 // Implements INFO, which reports the state of the server in the format that Redis tools expect.
 #include <algorithm>
+#include <cmath>
 #include <memory>
 #include <string>
 #include <vector>
@@ -122,16 +123,13 @@ std::string EngineLines(const Service& service, const Stats& stats) {
   return lines;
 }
 
-std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& baseline) {
+void AddMetric(const ExportedMetric& metric, const StatsBaseline& baseline, InfoLines& lines) {
   const std::string_view name = metric.name;
-  if (metric.is_reset_by_resetstat()) {
-    return fmt::format("{}:{}\r\n", name,
-                       baseline.Since(metric.name, static_cast<std::uint64_t>(metric.value)));
-  }
-  std::string lines = fmt::format("{}:{}\r\n", name, metric.value);
-  if (name.starts_with("used_memory") || name == "maxmemory")
-    lines += fmt::format("{}_human:{}\r\n", name, HumanSize(metric.value));
-  return lines;
+  if (metric.value < 0 || metric.value >= 0x1p64 || metric.value != std::floor(metric.value))
+    return lines.Add(name, fmt::format("{}", metric.value));
+  const auto count = static_cast<std::uint64_t>(metric.value);
+  if (name.starts_with("used_memory") || name == "maxmemory") return lines.AddSize(name, count);
+  lines.Add(name, metric.is_reset_by_resetstat() ? baseline.Since(name, count) : count);
 }
 
 std::string LoadingLines(const Service& service) {
@@ -190,7 +188,8 @@ std::string ModuleLines() {
 }
 
 // Returns the lines of an INFO section that do not come from the list of exported metrics.
-std::string LinesOf(std::string_view section, const Call& call, const Stats& stats) {
+std::string LinesOf(std::string_view section, const Call& call, const Stats& stats,
+                    const ProcessUsage& process) {
   Service& service = call.service;
   if (section == "Server") {
     const Settings& settings = service.settings;
@@ -201,8 +200,8 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
         "server_name:beachdb\r\nbeachdb_version:{}\r\narch_bits:64\r\n"
         "process_id:{}\r\nrun_id:{:040x}\r\ntcp_port:{}\r\n"
         "server_time_usec:{}\r\nuptime_in_days:{}\r\n",
-        kRedisVersion, call.redis_mode(), Version(), service.host.Usage().id, service.run_id,
-        port % kPortOff, service.clock.WallMicros(),
+        kRedisVersion, call.redis_mode(), Version(), process.id, service.run_id, port % kPortOff,
+        service.clock.WallMicros(),
         (service.clock.MonotonicNanos() - service.started) / (24 * 3600 * kSecond));
   }
   if (section == "Persistence") return PersistenceLines(service, stats);
@@ -240,20 +239,23 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
 Status Info(Call& call) {
   const NodeStats node = StatsOfNode(call.service);
   const Stats& stats = node.engine;
-  const std::vector<ExportedMetric> metrics = CollectMetrics(call.service, stats, node.values);
-  std::string text;
+  const ProcessUsage process = call.service.host.Usage();
+  const auto metrics = CollectMetrics(call.service, stats, node.values, process);
+  constexpr std::size_t kUsualBytes = 8192;
+  InfoLines lines;
+  lines.text.reserve(kUsualBytes);
   for (const std::string_view section :
        {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Engine",
         "Modules", "Commandstats", "Errorstats", "Cluster", "Keyspace"}) {
     if (!InfoShowsSection(call.args, protocol::Lower(section))) continue;
-    text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section,
-                        LinesOf(section, call, stats));
+    lines.text.append(lines.text.empty() ? "# " : "\r\n# ").append(section).append("\r\n");
+    lines.text += LinesOf(section, call, stats, process);
     for (const ExportedMetric& metric : metrics) {
-      if (metric.section == section) text += MetricLines(metric, call.service.metrics.baseline);
+      if (metric.section == section) AddMetric(metric, call.service.metrics.baseline, lines);
     }
-    text += RedisInfoLines(section, call, metrics);
+    AddFieldsOfRedis(section, call, process, metrics, lines);
   }
-  return Call::Replied(call.reply.Text(text));
+  return Call::Replied(call.reply.Text(lines.text));
 }
 
 }  // namespace

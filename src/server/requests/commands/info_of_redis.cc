@@ -1,10 +1,8 @@
 #include "commands/info_of_redis.h"
 
 #include <algorithm>
-#include <initializer_list>
 #include <memory>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <utility>
 
@@ -19,34 +17,19 @@
 namespace beachdb::service {
 namespace {
 
-struct InfoLines {
-  void Add(std::string_view name, const auto& value) {
-    text += fmt::format("{}:{}\r\n", name, value);
-  }
-  void AddSize(std::string_view name, std::uint64_t bytes) {
-    text += fmt::format("{0}:{1}\r\n{0}_human:{2}\r\n", name, bytes,
-                        HumanSize(static_cast<double>(bytes)));
-  }
-  // Adds fields that count what this server never does, such as forking or feeding a replica.
-  void AddZeros(std::initializer_list<std::string_view> names) {
-    for (const std::string_view name : names) Add(name, 0);
-  }
-
-  std::string text;
-};
-
 // Returns ",bind=HOST" for each host in the option `bind`.
-std::string BindItems(std::string list) {
-  std::ranges::replace(list, ',', ' ');
+std::string BindItems(std::string_view list) {
   std::string items;
-  std::istringstream words(list);
-  for (std::string host; words >> host;) items += ",bind=" + EscapeBytes(host);
+  while (!list.empty()) {
+    const std::string_view host = list.substr(0, list.find_first_of(", \t\n"));
+    if (!host.empty()) items += ",bind=" + EscapeBytes(host);
+    list.remove_prefix(std::min(host.size() + 1, list.size()));
+  }
   return items;
 }
 
-void AddServerFields(const Call& call, InfoLines& lines) {
+void AddServerFields(const Call& call, const ProcessUsage& process, InfoLines& lines) {
   constexpr std::size_t kPathMax = 4096;
-  const ProcessUsage process = call.service.host.Usage();
   lines.Add("os", process.os);
   lines.Add("monotonic_clock", "POSIX clock_gettime");
   lines.Add("multiplexing_api", "epoll");
@@ -117,7 +100,8 @@ void AddScriptCounts(const Call& call, InfoLines& lines) {
   if (functions && functions >= libraries) lines.Add("number_of_functions", *functions);
 }
 
-void AddMemoryFields(const Call& call, std::span<const ExportedMetric> metrics, InfoLines& lines) {
+void AddMemoryFields(const Call& call, const ProcessUsage& process,
+                     std::span<const ExportedMetric> metrics, InfoLines& lines) {
   Service& service = call.service;
   const auto value_of = [metrics](std::string_view name) {
     return std::ranges::find_if(
@@ -128,7 +112,7 @@ void AddMemoryFields(const Call& call, std::span<const ExportedMetric> metrics, 
   lines.Add("used_memory_peak_time", service.metrics.baseline.memory_peak_second());
   lines.Add("used_memory_peak_perc",
             fmt::format("{:.2f}%", 100 * used / std::max(1.0, value_of("used_memory_peak"))));
-  lines.AddSize("total_system_memory", service.host.Usage().machine_bytes);
+  lines.AddSize("total_system_memory", process.machine_bytes);
   lines.AddSize("used_memory_lua", service.script_bytes);
   lines.AddSize("used_memory_vm_total", service.script_bytes);
   AddScriptCounts(call, lines);
@@ -226,12 +210,11 @@ void AddReplicationFields(const Service& service, InfoLines& lines) {
 
 }  // namespace
 
-std::string RedisInfoLines(std::string_view section, const Call& call,
-                           std::span<const ExportedMetric> metrics) {
-  InfoLines lines;
-  if (section == "Server") AddServerFields(call, lines);
+void AddFieldsOfRedis(std::string_view section, const Call& call, const ProcessUsage& process,
+                      std::span<const ExportedMetric> metrics, InfoLines& lines) {
+  if (section == "Server") AddServerFields(call, process, lines);
   if (section == "Clients") AddClientFields(call.service, lines);
-  if (section == "Memory") AddMemoryFields(call, metrics, lines);
+  if (section == "Memory") AddMemoryFields(call, process, metrics, lines);
   if (section == "Persistence") AddPersistenceFields(call.service, lines);
   if (section == "Stats") AddStatsFields(call.service, lines);
   if (section == "Replication") AddReplicationFields(call.service, lines);
@@ -240,14 +223,6 @@ std::string RedisInfoLines(std::string_view section, const Call& call,
     for (const auto& [word, count] : call.service.metrics.info.errors())
       lines.Add("errorstat_" + word, fmt::format("count={}", count));
   }
-  return std::move(lines.text);
-}
-
-std::string HumanSize(double bytes) {
-  constexpr std::string_view kUnits = "BKMGTP";
-  std::size_t unit = 0;
-  for (; bytes >= 1024 && unit + 1 < kUnits.size(); ++unit) bytes /= 1024;
-  return fmt::format("{:.{}f}{}", bytes, unit == 0 ? 0 : 2, kUnits[unit]);
 }
 
 }  // namespace beachdb::service

@@ -3,18 +3,16 @@
 #pragma once
 
 #include <span>
-#include <string>
 #include <string_view>
 
+#include "commands/info_lines.h"
 #include "reports/metric_export.h"
 #include "service/call.h"
 
 namespace beachdb::service {
 
-// Returns the lines that belong to `section`.
-std::string RedisInfoLines(std::string_view section, const Call& call,
-                           std::span<const ExportedMetric> metrics);
-// Formats a size like the fields whose names end in _human.
-std::string HumanSize(double bytes);
+// Adds the fields that belong to `section`.
+void AddFieldsOfRedis(std::string_view section, const Call& call, const ProcessUsage& process,
+                      std::span<const ExportedMetric> metrics, InfoLines& lines);
 
 }  // namespace beachdb::service

@@ -309,10 +309,9 @@ std::string DifferingOptionsJson(const Service& service) {
 }  // namespace
 
 std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
-                                           const ValueStats& values) {
+                                           const ValueStats& values, const ProcessUsage& process) {
   const Shard& shard = service.shard();
   const Metrics& m = service.metrics;
-  const ProcessUsage process = service.host.Usage();
   std::uint64_t commands = 0;
   for (const CommandMetrics& spec : m.commands) commands += spec.calls;
   std::uint64_t table_bytes = values.bytes;
@@ -323,7 +322,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   const auto seconds = [](std::uint64_t micros) { return static_cast<double>(micros) / 1e6; };
 
   std::vector<ExportedMetric> all;
-  const char* section = "Server";
+  std::string_view section = "Server";
   const auto add = [&](const char* name, const char* metric, const auto& value, const char* help) {
     all.push_back({section, name, metric, static_cast<double>(value), help});
   };
@@ -559,9 +558,9 @@ NodeMessages DiagnoseNode(const Service& service, const Stats& stats) {
       add(DescribeUserConflicts("This server", names), /*is_problem=*/true);
     // A value that only CONFIG SET has given is no problem. StatusJson lists it elsewhere.
     const OptionMap flags = shard.stored_options.flags();
-    OptionMap stored = StoredOptionsOfNode(service);
-    std::erase_if(stored, [&flags](const auto& option) { return !flags.contains(option.first); });
-    if (const auto message = DescribeOverriddenFlags(stored, flags))
+    auto stored = shard.stored_options.ValuesFrom(StoredOptions::Source::kRecord);
+    std::erase_if(stored, [&](const OptionValue& option) { return !flags.contains(option.name); });
+    if (const auto message = DescribeOverriddenFlags(OptionMapOf(stored), flags))
       add(*message, /*is_problem=*/false);
   }
   AddArchiveMessage(shard, messages);

@@ -15,7 +15,7 @@ namespace beachdb::service {
 
 // One metric without labels, and its current value.
 struct ExportedMetric {
-  const char* section;  // the section of INFO that shows the metric
+  std::string_view section;  // the section of INFO that shows the metric
   // The metric's field name in INFO and /status. If Redis has an equivalent field, the same name is
   // used.
   const char* name;
@@ -26,15 +26,18 @@ struct ExportedMetric {
 
   // Returns whether CONFIG RESETSTAT resets the value that INFO shows.
   bool is_reset_by_resetstat() const {
-    return std::string_view(section) == "Stats" &&
-           std::string_view(prometheus_name).ends_with("_total");
+    return section == "Stats" && std::string_view(prometheus_name).ends_with("_total");
   }
 };
 
 // Returns the current value of every metric that has no labels. `stats` and `values` supply the
 // metrics of the storage engine. The call also updates the recorded peak of memory usage.
 std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
-                                           const ValueStats& values);
+                                           const ValueStats& values, const ProcessUsage& process);
+inline std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
+                                                  const ValueStats& values) {
+  return CollectMetrics(service, stats, values, service.host.Usage());
+}
 // Returns one message for each problem of the server or the engine that an operator should know
 // about. The result is empty if the server is healthy.
 std::vector<std::string> MessagesOf(const Service& service, const Stats& stats);

@@ -84,7 +84,7 @@ struct KeyReads {
 // Thread safety: thread-safe.
 class StatsBaseline {
  public:
-  using Counters = std::map<std::string, std::uint64_t>;
+  using Counters = std::map<std::string, std::uint64_t, std::less<>>;
 
   void Reset(Counters counters) EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -93,7 +93,7 @@ class StatsBaseline {
   }
   // Returns how much the named counter, which is now at `value`, has grown since the latest reset.
   // Returns `value` if there was no reset.
-  std::uint64_t Since(const std::string& name, std::uint64_t value) const EXCLUDES(mu_) {
+  std::uint64_t Since(std::string_view name, std::uint64_t value) const EXCLUDES(mu_) {
     MutexLock lock(mu_);
     const auto found = counters_.find(name);
     return found == counters_.end() ? value : value - std::min(value, found->second);
