@@ -470,6 +470,12 @@ $(if $(REDIS_BENCHMARK),,scripts/setup/install-conda-packages clients redis-py r
 scripts/bench/bench-sharding $(ARGS)
 endef
 
+define bench.wide ## the CPU time of every kind of request, beside Redis: 5 minutes
+$(call build,beach beachd,test)
+$(need_redis)
+scripts/bench/bench-wide $(ARGS)
+endef
+
 .PHONY: bench-full
 bench-full: ## the library benchmarks of the manual, 45 minutes, into build/bench-full: PASS=name OUT=folder
 	@$(bench.program)

@@ -83,8 +83,14 @@ class Client:
 
     def pipeline(self, commands: Sequence[bytes]) -> list[Any]:
         """Sends encoded commands together, and returns their replies."""
-        self._socket.sendall(b"".join(commands))
-        return [read_value(self._replies) for _ in commands]
+        self.send(b"".join(commands))
+        return self.receive(len(commands))
+
+    def send(self, commands: bytes) -> None:
+        self._socket.sendall(commands)
+
+    def receive(self, count: int) -> list[Any]:
+        return [read_value(self._replies) for _ in range(count)]
 
     def load(self, commands: Iterable[bytes]) -> None:
         """Sends encoded commands while the server runs the previous ones, and discards their replies."""
