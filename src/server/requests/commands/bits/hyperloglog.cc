@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <functional>
 #include <numbers>
 
 #include "base/coding.h"
@@ -48,6 +49,22 @@ std::uint32_t LoadGroup(const char* stored, std::size_t group) {
 void StoreGroup(char* stored, std::size_t group, std::uint32_t bits) {
   for (std::size_t i = 0; i < 3; ++i)
     stored[kHllHeaderSize + 3 * group + i] = static_cast<char>(bits >> 8 * i);
+}
+
+// Returns eight dense registers with a byte for each. REQUIRES: `first` is a multiple of 8.
+std::uint64_t LoadEightRanks(const char* stored, std::size_t first) {
+  // The load starts two bytes early, so that it never passes the end of the value.
+  std::uint64_t bits = LoadFixed64(stored + kHllHeaderSize + first / 8 * kRegisterBits - 2) >> 16;
+  bits = (bits & 0x0000'0000'00ff'ffff) | (bits & 0x0000'ffff'ff00'0000) << 8;
+  bits = (bits & 0x0000'0fff'0000'0fff) | (bits & 0x00ff'f000'00ff'f000) << 4;
+  return (bits & 0x003f'003f'003f'003f) | (bits & 0x0fc0'0fc0'0fc0'0fc0) << 2;
+}
+
+// Returns the maximum of each pair of bytes. REQUIRES: all bytes are below 128.
+std::uint64_t HigherRanks(std::uint64_t a, std::uint64_t b) {
+  constexpr std::uint64_t kHighBits = 0x8080'8080'8080'8080;
+  const std::uint64_t a_is_higher = ((a | kHighBits) - b) & kHighBits;
+  return b ^ ((a ^ b) & (a_is_higher - (a_is_higher >> 7)));
 }
 
 void InvalidateCache(std::string& stored) { stored[kHllHeaderSize - 1] |= '\x80'; }
@@ -116,13 +133,9 @@ Status HyperLogLog::Merge(std::string_view stored) {
   RETURN_IF_ERROR(CheckHeader(stored));
   if (!IsDense(stored)) return MergeSparse(stored.substr(kHllHeaderSize));
   is_dense_ = true;
-  std::uint8_t* next = registers_.data();
-  for (std::size_t group = 0; group < kRegisters / 4; ++group) {
-    std::uint32_t bits = LoadGroup(stored.data(), group);
-    for (int i = 0; i < 4; ++i, ++next, bits >>= kRegisterBits) {
-      const auto rank = static_cast<std::uint8_t>(bits & kRegisterMask);
-      *next = rank > *next ? rank : *next;
-    }
+  for (std::size_t first = 0; first < kRegisters; first += 8) {
+    char* const ranks = reinterpret_cast<char*>(&registers_[first]);
+    StoreFixed64(ranks, HigherRanks(LoadFixed64(ranks), LoadEightRanks(stored.data(), first)));
   }
   return OkStatus();
 }
@@ -155,9 +168,31 @@ bool HyperLogLog::Add(Observation observation) {
   return true;
 }
 
+HyperLogLog::Histogram HyperLogLog::CountRanks() const {
+  Histogram histogram = {};
+  if (!is_dense_) {
+    histogram[0] = kRegisters;
+    for (std::size_t word = 0; word < raised_.size(); ++word) {
+      for (std::uint64_t bits = raised_[word]; bits != 0; bits &= bits - 1, --histogram[0])
+        ++histogram[registers_[64 * word + static_cast<std::size_t>(std::countr_zero(bits))]];
+    }
+    return histogram;
+  }
+  // Neighbors often have the same rank. With one counter, each would wait for the previous one.
+  std::array<Histogram, 4> parts = {};
+  for (std::size_t i = 0; i < kRegisters; i += parts.size()) {
+    ++parts[0][registers_[i]];
+    ++parts[1][registers_[i + 1]];
+    ++parts[2][registers_[i + 2]];
+    ++parts[3][registers_[i + 3]];
+  }
+  for (const Histogram& part : parts)
+    std::ranges::transform(histogram, part, histogram.begin(), std::plus());
+  return histogram;
+}
+
 std::int64_t HyperLogLog::Count() const {
-  std::uint32_t histogram[kRegisterMask + 1] = {};
-  for (const std::uint8_t rank : registers_) ++histogram[rank];
+  const Histogram histogram = CountRanks();
   if (histogram[0] == kRegisters) return 0;
   constexpr auto kSize = static_cast<double>(kRegisters);
   double sum = kSize * Tau(1 - histogram[kRankBits + 1] / kSize);

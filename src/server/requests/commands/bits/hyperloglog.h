@@ -58,6 +58,9 @@ class HyperLogLog {
   std::string Encode() const;
 
  private:
+  using Histogram = std::array<std::uint32_t, 64>;  // the number of registers with each rank
+
+  Histogram CountRanks() const;
   Status MergeSparse(std::string_view runs);
   // Appends the runs to a header. Returns false if the registers need the dense encoding.
   bool AppendSparse(std::string& out) const;
