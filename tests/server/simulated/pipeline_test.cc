@@ -43,6 +43,23 @@ SIM_TEST(PipelineTest, ReceivedWritesRunInOrderWhetherASendOrAReadFindsTheClient
   }
 }
 
+SIM_TEST(PipelineTest, RepliesBeforeAWriteAreSentWithItsReplyOrWithinASecond) {
+  RespClient client = Connect();
+  client.Ask("PING");
+  log.HoldTurns();
+  client.Send("GET a\nSET a 1");
+  Pass();
+  EXPECT_FALSE(client.HasReply());
+  Pass(1100);
+  EXPECT_TRUE(client.HasReply());
+  EXPECT_EQ(client.Read(), "nil");
+  log.Release();
+  EXPECT_EQ(client.Read(), "OK");
+  client.Send("GET a\nBLPOP queue 0");
+  Pass();
+  EXPECT_TRUE(client.HasReply());
+}
+
 // The requests arrive in one event loop iteration, and so share their batches of lookups.
 SIM_TEST(PipelineTest, TheReadsOfManyConnectionsGetTheirOwnRepliesFromOneBatch) {
   settings.inline_elements = 0;

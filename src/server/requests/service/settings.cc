@@ -205,8 +205,8 @@ constexpr Setting kSettings[] = {
          "than this, including any commands after the damage. Otherwise the server refuses to "
          "load them."),
     Size("memory", &Settings::memory, 4 * kMiB, 16 * kTiB, kAtStart,
-         "Memory limit of the storage engine, which covers memtables, the block cache, indexes "
-         "and filters. The data on disk may be much larger. "
+         "Memory limit of the storage engine, which covers memtables, the block cache, the decoded "
+         "pages of collections, indexes and filters. The data on disk may be much larger. "
          "In a container with a memory limit, the default is a quarter of that limit."),
     Size("write-buffer", &Settings::write_buffer, 64 * kKiB, kTiB, kAtStart,
          "Amount of the engine's memory that holds new writes (memtables). The engine uses at "
@@ -244,7 +244,8 @@ constexpr Setting kSettings[] = {
           "limit. Beyond it, or beyond a quarter of client-memory, it invalidates the oldest keys."),
     Count("inline-elements", &Settings::inline_elements, 0, 4096, kAnyTime,
           "Maximum number of elements of a hash, list, set or sorted set that is stored as one "
-          "record. A larger collection gets a record for each element."),
+          "record. A larger collection gets a record for each element. The result of a command "
+          "such as SUNIONSTORE may exceed this limit and inline-size until it first changes."),
     Size("inline-size", &Settings::inline_size, 0, 32 * kKiB, kAnyTime,
          "Maximum size of a hash, list, set or sorted set that is stored as one record. A larger "
          "string is stored in chunks once a command changes a part of it."),
