@@ -189,27 +189,10 @@ SIM_TEST(LargeCommandTest, SetAlgebraAgreesWithMaps) {
   }
 }
 
-SIM_TEST(LargeCommandTest, AStoredResultIsOneRecordUntilItChanges) {
-  Ask("SADD s" + Numbers(1000) + "\nSADD t x -5 -10");
-  const std::string sets = "SUNIONSTORE d t s";
-  const std::string scores = "ZUNIONSTORE d 2 t s";
-  const std::pair<std::string, std::string> kCases[] = {
-      {sets, "SADD d new"},  {sets, "SREM d 7"},       {sets, "SPOP d"},
-      {sets, "SMOVE d t 7"}, {scores, "ZADD d 1 new"}, {scores, "ZINCRBY d 1 7"},
-      {scores, "ZREM d 7"},  {scores, "ZPOPMIN d"},    {scores, "ZREMRANGEBYRANK d 0 5"}};
-  for (const auto& [store, change] : kCases) {
-    SCOPED_TRACE(change);
-    const auto is_packed = [this] { return types::DecodeMetadata(**db().Get("d"))->id == 0; };
-    EXPECT_EQ(Ask(store + "\nOBJECT ENCODING d"),
-              store == sets ? R"(1003, "hashtable")" : R"(1003, "skiplist")");
-    EXPECT_TRUE(is_packed());
-    if (store == sets) EXPECT_THAT(Ask("SMEMBERS d"), StartsWith(R"(["-10" "-5" "0" "1" "2")"));
-    ExpectSoundCollections(db());
-    EXPECT_THAT(Ask(change), testing::Not(StartsWith("-")));
-    EXPECT_FALSE(is_packed());
-    ExpectSoundCollections(db());
-    Ask("SREM t 7");
-  }
+SIM_TEST(LargeCommandTest, ALargeStoredResultCanBeReadInParts) {
+  Ask("SADD s" + Numbers(1000) + "\nSUNIONSTORE set s\nZUNIONSTORE scores 1 s");
+  for (const std::string scan : {"SSCAN set", "ZSCAN scores"})
+    EXPECT_THAT(Ask(scan + " 0 COUNT 10"), testing::SizeIs(testing::Lt(1000u))) << scan;
 }
 
 SIM_TEST(LargeCommandTest, AStoreAnnouncesOnlyADestinationThatIsNew) {

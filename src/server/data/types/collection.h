@@ -40,10 +40,6 @@ class Collection {
   std::string_view name() const { return name_; }
   bool is_stored() const { return is_stored_; }
   bool has_body() const { return metadata.id != 0; }
-  // Returns whether the elements are packed, but exceed the limits for a collection that changes.
-  bool needs_body() const {
-    return !has_body() && !records_->inline_limits().Allow(metadata.count, metadata.payload.size());
-  }
 
   // Gives the collection an empty body. The caller then moves the packed elements into it.
   Status AddBody();

@@ -6,7 +6,6 @@
 // the disk. Callers return such an error unchanged. The server then undoes the command's writes.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -44,12 +43,6 @@ struct InlineLimits {
 
   bool Allow(std::uint64_t element_count, std::uint64_t byte_count) const {
     return element_count <= elements && byte_count <= bytes;
-  }
-  // Returns the limits for the result of a command such as SUNIONSTORE, which is seldom changed.
-  // They never exceed the highest values of the options, so every release can read the result.
-  InlineLimits ForResults() const {
-    return {std::min<std::uint64_t>(32 * elements, 4096),
-            std::min<std::uint64_t>(8 * bytes, 32768)};
   }
 };
 

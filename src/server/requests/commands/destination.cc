@@ -11,7 +11,7 @@
 namespace beachdb::service {
 
 Status CheckCostOfStoring(Call& call, types::Type type, std::uint64_t count, std::uint64_t bytes) {
-  if (call.records().inline_limits().ForResults().Allow(count, bytes)) return OkStatus();
+  if (call.records().inline_limits().Allow(count, bytes)) return OkStatus();
   if (type != types::Type::kSortedSet)
     return CheckCost(call, {.writes = count, .written_bytes = bytes});
   // Both records of a member hold its name, unless the name is too long for a key.

@@ -228,10 +228,9 @@ Status StoreResult(Call& call) {
   call.reply.Integer(static_cast<std::int64_t>(result.size()));
   if (result.size() == 0) return OkStatus();
   types::Set set(types::Collection(call.records(), call.args[1], kType));
-  RETURN_IF_ERROR(call.records().Hold(result.size() * sizeof(std::string_view)));
-  std::vector<std::string_view> names(result.size());
-  std::ranges::transform(result.members(), names.begin(), &MemberPool::Member::name);
-  RETURN_IF_ERROR(set.SaveResult(std::move(names)));
+  for (const MemberPool::Member& member : result.members())
+    RETURN_IF_ERROR(set.PutNew(member.name, {}));
+  RETURN_IF_ERROR(set.Save());
   return call.Notify(kSetEvent, call.command.spec->name, call.args[1]);
 }
 

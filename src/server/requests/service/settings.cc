@@ -244,8 +244,7 @@ constexpr Setting kSettings[] = {
           "limit. Beyond it, or beyond a quarter of client-memory, it invalidates the oldest keys."),
     Count("inline-elements", &Settings::inline_elements, 0, 4096, kAnyTime,
           "Maximum number of elements of a hash, list, set or sorted set that is stored as one "
-          "record. A larger collection gets a record for each element. The result of a command "
-          "such as SUNIONSTORE may exceed this limit and inline-size until it first changes."),
+          "record. A larger collection gets a record for each element."),
     Size("inline-size", &Settings::inline_size, 0, 32 * kKiB, kAnyTime,
          "Maximum size of a hash, list, set or sorted set that is stored as one record. A larger "
          "string is stored in chunks once a command changes a part of it."),

@@ -25,18 +25,6 @@ constexpr std::uint64_t kSamplePassMax = 50'000;
 constexpr std::uint64_t kSampleSeeksMax = 1024;
 constexpr std::uint64_t kSampledMemberWork = 64;
 
-std::size_t PackedSizeOf(std::string_view bytes) {
-  return static_cast<std::size_t>(VarintLength(bytes.size())) + bytes.size();
-}
-
-// Compares two integers in canonical decimal form.
-bool IntegerTextLess(std::string_view a, std::string_view b) {
-  const bool is_negative = a.starts_with('-');
-  if (is_negative != b.starts_with('-')) return is_negative;
-  if (is_negative) std::swap(a, b);
-  return a.size() != b.size() ? a.size() < b.size() : a < b;
-}
-
 bool PassIsCheaper(const MemberTable& table, std::uint64_t count) {
   if (!table.collection().has_body()) return true;
   const std::uint64_t per_seek =
@@ -185,7 +173,10 @@ std::size_t MemberTable::PositionFor(std::string_view name) const {
 Status MemberTable::PutPacked(std::size_t begin, std::size_t end, std::string_view name,
                               std::string_view value) {
   std::string& payload = collection_.metadata.payload;
-  const std::size_t bytes = PackedSizeOf(name) + (is_set() ? 0 : PackedSizeOf(value));
+  const auto packed_size = [](std::string_view bytes) {
+    return static_cast<std::size_t>(VarintLength(bytes.size())) + bytes.size();
+  };
+  const std::size_t bytes = packed_size(name) + (is_set() ? 0 : packed_size(value));
   if (!collection_.records().inline_limits().Allow(size(),
                                                    payload.size() - (end - begin) + bytes)) {
     payload.erase(begin, end - begin);
@@ -193,8 +184,8 @@ Status MemberTable::PutPacked(std::size_t begin, std::size_t end, std::string_vi
     return PutMember(collection_, name, value);
   }
   payload.replace(begin, end - begin, bytes, '\0');
-  char* out = std::copy_n(name.data(), name.size(), StoreVarint64(&payload[begin], name.size()));
-  if (!is_set()) std::copy_n(value.data(), value.size(), StoreVarint64(out, value.size()));
+  char* out = std::ranges::copy(name, StoreVarint64(&payload[begin], name.size())).out;
+  if (!is_set()) std::ranges::copy(value, StoreVarint64(out, value.size()));
   return OkStatus();
 }
 
@@ -265,27 +256,7 @@ Status MemberTable::RemoveExisting(std::string_view name) {
   return OkStatus();
 }
 
-Status MemberTable::SaveResult(std::vector<std::string_view> members) {
-  std::size_t bytes = 0;
-  for (const std::string_view member : members) bytes += PackedSizeOf(member);
-  if (!collection_.records().inline_limits().ForResults().Allow(members.size(), bytes)) {
-    for (const std::string_view member : members) RETURN_IF_ERROR(PutNew(member, {}));
-    return Save();
-  }
-  RETURN_IF_ERROR(collection_.records().Spend(members.size() * kSampledMemberWork));
-  const auto others = std::stable_partition(members.begin(), members.end(), [](auto member) {
-    return IntegerOfMember(member).has_value();
-  });
-  std::sort(members.begin(), others, IntegerTextLess);
-  std::string& payload = collection_.metadata.payload;
-  payload.reserve(bytes);
-  for (const std::string_view member : members) PutLengthPrefixed(payload, member);
-  collection_.metadata.count = members.size();
-  return collection_.Save();
-}
-
 Status MemberTable::Save() {
-  if (collection_.needs_body()) RETURN_IF_ERROR(MoveToBody(size()));
   const std::uint64_t removed = std::exchange(removed_records_, 0);
   if (is_set() && removed > 0 && size() > 0) RETURN_IF_ERROR(LimitTombstones(collection_, removed));
   return collection_.Save();

@@ -64,9 +64,6 @@ class MemberTable {
   Status MoveToBody(std::uint64_t packed_count);
   // Writes the metadata, or removes the collection if it is empty.
   Status Save();
-  // Stores the result of a command as a new set, which is packed within InlineLimits::ForResults.
-  // REQUIRES: the table is an empty set, and the members are distinct.
-  Status SaveResult(std::vector<std::string_view> members);
   // Removes the whole collection. No Save is needed.
   Status Clear() { return collection_.Remove(); }
 

@@ -254,7 +254,6 @@ Status SortedSet::RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisit
 }
 
 Status SortedSet::Save() {
-  if (collection_.needs_body()) RETURN_IF_ERROR(MoveToBody());
   if (index_) index_->Flush();
   return collection_.Save();
 }

@@ -156,8 +156,8 @@ Status FlushKeys(Call& call) {
 }
 
 // Returns the encoding that Redis would report for a similar value. The answer exists only for
-// compatibility, but it tells whether a collection stays packed into its metadata when it changes.
-Result<std::string_view> EncodingOf(const Value& value, types::InlineLimits limits) {
+// compatibility, but it tells whether a collection is packed into its metadata.
+Result<std::string_view> EncodingOf(const Value& value) {
   using enum types::Type;
   constexpr std::size_t kEmbeddedBytesMax = 44;
   if (!value.is_metadata) {
@@ -167,11 +167,8 @@ Result<std::string_view> EncodingOf(const Value& value, types::InlineLimits limi
   ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value.bytes));
   if (metadata.type == kString || metadata.type == kJson || metadata.type == kBloom)
     return std::string_view("raw");
-  const bool may_be_result = metadata.type == kSet || metadata.type == kSortedSet;
-  const bool is_small =
-      metadata.id == 0 && (!may_be_result || limits.Allow(metadata.count, metadata.payload.size()));
   return std::string_view(metadata.type == kStream      ? "stream"
-                          : is_small                    ? "listpack"
+                          : metadata.id == 0            ? "listpack"
                           : metadata.type == kList      ? "quicklist"
                           : metadata.type == kSortedSet ? "skiplist"
                                                         : "hashtable");
@@ -203,8 +200,7 @@ Status Object(Call& call) {
   if (subcommand == "idletime") return ReplyIdleTime(call, call.args[2]);
   if (subcommand == "freq") return ReplyFrequency(call, call.args[2]);
   if (subcommand != "encoding") return call.ReplyInteger(1);
-  ASSIGN_OR_RETURN(const std::string_view encoding,
-                   EncodingOf(*value, call.records().inline_limits()));
+  ASSIGN_OR_RETURN(const std::string_view encoding, EncodingOf(*value));
   return call.ReplyValue(Value{encoding});
 }
 

@@ -7,7 +7,6 @@
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "protocol/double_text.h"
 #include "service/limits/write_limit.h"
-#include "types/sorted_set/packed_scores.h"
 
 namespace beachdb::service::sorted_sets {
 
@@ -31,15 +30,6 @@ Status StoreMembers(Call& call, MemberPool& members) {
   call.reply.Integer(static_cast<std::int64_t>(members.size()));
   if (members.size() == 0) return OkStatus();
   types::Collection collection(call.records(), call.args[1], kType);
-  // The length of a sort key takes one byte, and at most one more for each 64 bytes of its member.
-  const std::size_t packed_bytes =
-      members.size() * (1 + types::kScoreSize) + members.name_bytes() + members.name_bytes() / 64;
-  if (call.records().inline_limits().ForResults().Allow(members.size(), packed_bytes)) {
-    for (const MemberPool::Member& member : members.members())
-      types::AppendPackedMember(collection, types::CodeOfScore(member.score), member.name);
-    RETURN_IF_ERROR(collection.Save());
-    return NotifyChange(call, kSortedSetEvent, call.command.spec->name, collection);
-  }
   types::SortedSet set(collection);
   for (const MemberPool::Member& member : members.members())
     RETURN_IF_ERROR(set.Add(member.name, member.score));
