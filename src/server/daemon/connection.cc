@@ -296,7 +296,7 @@ bool Connection::RunRead(service::Evaluator& evaluator, std::size_t planned, std
 }
 
 void Connection::OnComplete(const service::PipelineRef& pipeline) {
-  must_send_ = true;
+  replies_due_ = 0;
   unsent_pops_.AddOpaqueElements(*pipeline, unsent());
   AfterRun(dispatcher_.OnComplete(*pipeline));
 }
@@ -416,18 +416,19 @@ void Connection::Send() {
 }
 
 // A client that has sent reads and then a write waits for all their replies. Sending them together
-// saves a system call, and a wake-up of the client. Later writes must not delay the replies
-// further.
+// saves a system call, and a wake-up of the client. The wait is short, because unrelated callers
+// may share the connection. Later writes must not extend it.
 bool Connection::HoldsRepliesForWrite() const {
-  return dispatcher_.runs_plain_write() && !must_send_ && !interest_.write &&
-         unsent() <= Budget::kSmall && phase_ == Phase::kOpen && !peer_lost_ &&
+  return unsent() > 0 && loop_.now < replies_due_ && dispatcher_.runs_plain_write() &&
+         !interest_.write && unsent() <= Budget::kSmall && phase_ == Phase::kOpen && !peer_lost_ &&
          session_.subscriptions().empty() && !tracks();
 }
 
 bool Connection::Flush(net::Poller& poller) {
+  constexpr std::uint64_t kHoldMax = 5 * service::kMillisecond;
   const bool had_peer = !peer_lost_;
   const bool holds_replies = HoldsRepliesForWrite();
-  must_send_ = false;
+  replies_due_ = holds_replies ? std::min(replies_due_, loop_.now + kHoldMax) : service::kForever;
   if (!holds_replies) Send();
   if (phase_ == Phase::kClosing) {
     Consume(in_, parsed_ = in_.size());
@@ -479,7 +480,7 @@ void Connection::Account() {
 // ---- timeouts -----------------------------------------------------------------------------------
 
 std::uint64_t Connection::due() const {
-  std::uint64_t due = dispatcher_.due();
+  std::uint64_t due = std::min(dispatcher_.due(), replies_due_);
   if (tracks()) due = std::min(due, invalidations_due_);
   if (awaits_other_nodes()) due = std::min(due, session_.awaited_change.until);
   if (paused_until_ != 0 && !paused_ && phase_ == Phase::kOpen) due = std::min(due, paused_until_);
@@ -535,10 +536,7 @@ bool Connection::Sweep() {
     return true;
   }
   if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
-  if (has_pending()) {
-    must_send_ = must_send_ || unsent() > 0;
-    return must_poll || must_send_ || gone();
-  }
+  if (has_pending()) return must_poll || gone();
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
   const bool idle = is_idle();
   if (phase_ == Phase::kLingering &&

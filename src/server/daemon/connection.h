@@ -170,8 +170,7 @@ class Connection {
   bool IsPausedByAdmin();
   void SetPausedUntil(std::uint64_t until);
   bool DropIfStalled();
-  // Returns whether the queued replies wait for the end of a write, or at most until the next
-  // Sweep.
+  // Returns whether the queued replies wait for the end of a write.
   bool HoldsRepliesForWrite() const;
   void Send();
   void Account();
@@ -235,7 +234,6 @@ class Connection {
   bool input_ended_ = false;  // true if the client will send nothing more
   bool peer_lost_ = false;
   bool paused_ = false;
-  bool must_send_ = false;  // true if the next Flush must not hold the replies back
   // True if the next request has begun to arrive before the client had all earlier replies.
   bool is_pipelined_ = false;
   bool holds_pop_ = false;  // true if the next request would take jobs, and is held back
@@ -261,6 +259,7 @@ class Connection {
 
   // The time at which invalidations stop waiting for a pipeline that reads no tracked keys.
   std::uint64_t invalidations_due_ = service::kForever;
+  std::uint64_t replies_due_ = service::kForever;  // the time at which held replies must be sent
 
   std::shared_ptr<RdbTransfer> rdb_;  // set once SYNC has started to send its file
   bool rdb_needs_space_ = false;

@@ -43,14 +43,14 @@ SIM_TEST(PipelineTest, ReceivedWritesRunInOrderWhetherASendOrAReadFindsTheClient
   }
 }
 
-SIM_TEST(PipelineTest, RepliesBeforeAWriteAreSentWithItsReplyOrWithinASecond) {
+SIM_TEST(PipelineTest, RepliesBeforeAWriteAreSentWithItsReplyOrAfterAFewMilliseconds) {
   RespClient client = Connect();
   client.Ask("PING");
   log.HoldTurns();
   client.Send("GET a\nSET a 1");
   Pass();
   EXPECT_FALSE(client.HasReply());
-  Pass(1100);
+  Pass(5);
   EXPECT_TRUE(client.HasReply());
   EXPECT_EQ(client.Read(), "nil");
   log.Release();
