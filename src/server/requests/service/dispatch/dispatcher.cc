@@ -63,6 +63,8 @@ void Dispatcher::ReadAtOnce(Evaluator& evaluator, Pipeline& pipeline, std::size_
     ++context_.loop.answered;
     context_.session.NoteAnswered(pipeline, timing.run);
   } else {
+    // The next read of the batch begins at this time, and must not be charged for the attempt.
+    timing.run = context_.service.clock.MonotonicNanos();
     pipeline.evaluation.has_missed_on_reactor = pipeline.evaluation.work_class == WorkClass::kShort;
   }
 }
