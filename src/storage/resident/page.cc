@@ -127,7 +127,7 @@ void Page::Put(const PageRecord& record, std::uint64_t seqno) {
   }
   if (used_bytes_ + StoredSize(record) > capacity_) {
     const std::size_t needed = from_size_ + to_size_ + record_bytes_ + StoredSize(record);
-    Reallocate(needed + needed / 2);
+    Reallocate(std::min<std::size_t>(needed + needed / 2, UINT16_MAX));
   }
   if (exists) {
     record_bytes_ -= static_cast<std::uint32_t>(StoredSize({key(i), value(i)}));
