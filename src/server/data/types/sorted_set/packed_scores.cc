@@ -82,14 +82,6 @@ Status InsertPackedKey(Collection& collection, std::string_view key) {
   return OkStatus();
 }
 
-void AppendPackedMember(Collection& collection, std::uint64_t code, std::string_view member) {
-  std::string& payload = collection.metadata.payload;
-  PutVarint64(payload, kScoreSize + member.size());
-  AppendBigEndian(payload, code);
-  payload += member;
-  ++collection.metadata.count;
-}
-
 void ErasePackedKeys(Collection& collection, std::string_view first, std::string_view last,
                      std::uint64_t count) {
   std::string& payload = collection.metadata.payload;

@@ -27,8 +27,6 @@ Result<std::optional<std::string_view>> FindPackedMember(const Collection& colle
 // These functions also update the count in the metadata.
 // REQUIRES: the member is absent.
 Status InsertPackedKey(Collection& collection, std::string_view key);
-// REQUIRES: the member is absent, and sorts after all others.
-void AppendPackedMember(Collection& collection, std::uint64_t code, std::string_view member);
 // Removes the `count` adjacent keys from `first` to `last`, which are views of the payload.
 void ErasePackedKeys(Collection& collection, std::string_view first, std::string_view last,
                      std::uint64_t count);

@@ -1,6 +1,7 @@
 #include "types/sorted_set/sorted_set.h"
 
 #include <algorithm>
+#include <span>
 #include <vector>
 
 #include "base/try.h"
@@ -11,7 +12,7 @@
 namespace beachdb::types {
 namespace {
 
-Status VisitPackedKeys(const std::vector<std::string_view>& keys, ScanOrder order,
+Status VisitPackedKeys(std::span<const std::string_view> keys, ScanOrder order,
                        const ScoreVisitor& visit) {
   for (std::size_t i = 0; i < keys.size(); ++i) {
     const std::string_view key = keys[order == ScanOrder::kForward ? i : keys.size() - 1 - i];
@@ -232,7 +233,9 @@ Status SortedSet::RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisit
     return Clear();
   }
   if (!collection_.has_body()) {
-    ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_, ranks));
+    // A damaged payload must not be saved again, so all of it is decoded.
+    ASSIGN_OR_RETURN(const auto all, UnpackSortKeys(collection_));
+    const auto keys = std::span(all).subspan(ranks.begin, ranks.size());
     RETURN_IF_ERROR(VisitPackedKeys(keys, order, report));
     ErasePackedKeys(collection_, keys.front(), keys.back(), ranks.size());
     return OkStatus();
