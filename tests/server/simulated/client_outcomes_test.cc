@@ -190,7 +190,7 @@ void RunSeed(std::uint64_t seed, Outcomes& outcomes) {
 }
 
 TEST(ClientOutcomesTest, OkIsOnceUnknownIsAtMostOnceAndAnyOtherErrorIsNever) {
-  CampaignSeeds seeds(4);
+  CampaignSeeds seeds(16);
   Outcomes outcomes;
   while (const auto seed = HasFailure() ? std::nullopt : seeds.Next()) RunSeed(*seed, outcomes);
   if (HasFailure() || seeds.given() == 1) return;
