@@ -60,10 +60,10 @@ void Page::Prefetch() const {
   prefetch(offsets_.data(), &offsets_[kNewRecordsMax]);
 }
 
-void Page::PrefetchRecordOf(std::string_view wanted) const {
-  if (TailOf(wanted).size() < shared_size_) return;
-  const std::size_t i = CountLess<std::uint32_t>({heads_.data(), size_}, HeadOf(wanted));
-  if (i < size_ && heads_[i] == HeadOf(wanted)) PrefetchRecord(i);
+void Page::PrefetchRecordOf(std::string_view key) const {
+  if (TailOf(key).size() < shared_size_) return;
+  const std::size_t i = CountLess<std::uint32_t>({heads_.data(), size_}, HeadOf(key));
+  if (i < size_ && heads_[i] == HeadOf(key)) PrefetchRecord(i);
 }
 
 void Page::AppendTo(std::vector<PageRecord>& records) const {
@@ -71,17 +71,17 @@ void Page::AppendTo(std::vector<PageRecord>& records) const {
   for (std::size_t i = 0; i < size_; ++i) records.push_back({key(i), value(i)});
 }
 
-Page::Place Page::Search(std::string_view wanted) const {
-  const std::string_view start = TailOf(wanted).substr(0, shared_size_);
+Page::Place Page::Search(std::string_view key) const {
+  const std::string_view start = TailOf(key).substr(0, shared_size_);
   if (!EqualBytes(start, shared())) return {start < shared() ? 0 : size(), false};
-  const std::uint32_t head = HeadOf(wanted);
+  const std::uint32_t head = HeadOf(key);
   std::size_t first = CountLess<std::uint32_t>({heads_.data(), size_}, head);
   std::size_t end = first;
   while (end < size_ && heads_[end] == head) ++end;
   while (first < end) {
     const std::size_t middle = (first + end) / 2;
-    if (EqualBytes(key(middle), wanted)) return {middle, true};
-    key(middle) < wanted ? first = middle + 1 : end = middle;
+    if (EqualBytes(this->key(middle), key)) return {middle, true};
+    this->key(middle) < key ? first = middle + 1 : end = middle;
   }
   return {first, false};
 }
@@ -143,11 +143,11 @@ void Page::Put(const PageRecord& record, std::uint64_t seqno) {
   ++size_;
 }
 
-void Page::Delete(std::string_view deleted, std::uint64_t seqno) {
-  const auto [i, exists] = Search(deleted);
+void Page::Delete(std::string_view key, std::uint64_t seqno) {
+  const auto [i, exists] = Search(key);
   if (!exists) return;
   valid_from_ = seqno;
-  record_bytes_ -= static_cast<std::uint32_t>(StoredSize({key(i), value(i)}));
+  record_bytes_ -= static_cast<std::uint32_t>(StoredSize({this->key(i), value(i)}));
   std::copy(heads_.data() + i + 1, heads_.data() + size_, heads_.data() + i);
   std::copy(offsets_.data() + i + 1, offsets_.data() + size_, offsets_.data() + i);
   --size_;
