@@ -1,6 +1,7 @@
 // Tests keyspaces against a model of the stored keys. BEACHDB_SEED selects the run.
 #include "beachdb/keyspace.h"
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -109,8 +110,8 @@ TEST_F(KeyspaceTest, ClearWritesOneOperationAndTheEstimateCoversOneKeyspace) {
 }
 
 TEST_F(KeyspaceTest, ValuesExpire) {
-  std::uint64_t now_ms = 1000;
-  Must(db_.SetClockMs([&] { return now_ms; }));
+  std::atomic<std::uint64_t> now_ms = 1000;  // The flush thread also reads the clock.
+  Must(db_.SetClockMs([&] { return now_ms.load(); }));
   const Keyspace a = Named("a");
   Must(a.PutExpiring("seconds", "1", 3));
   Must(a.PutExpiringMs("milliseconds", "2", 1500));
