@@ -52,7 +52,7 @@ void Document::Forget() {
   held_for_entries_ = 0;
   source_.reset();
   is_open_ = false;
-  std::string().swap(row_bytes_);
+  std::exchange(rows_, {});
   std::string().swap(entry_bytes_);
   std::string().swap(loaded_);
 }
@@ -60,10 +60,10 @@ void Document::Forget() {
 Result<Row> Document::row() {
   if (row_) return *row_;
   ++account_->rows;
-  ASSIGN_OR_RETURN(const bool exists,
-                   context_.records().Get(context_.index().keys.Row(id_), row_bytes_));
-  if (!exists) return DamagedIndex("a posting");
-  ASSIGN_OR_RETURN(row_, Row::Decode(row_bytes_));
+  ASSIGN_OR_RETURN(const std::optional<std::string_view> stored,
+                   rows_.Read(context_.records(), context_.index().keys, id_));
+  if (!stored) return DamagedIndex("a posting");
+  ASSIGN_OR_RETURN(row_, Row::Decode(*stored));
   return *row_;
 }
 

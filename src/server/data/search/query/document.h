@@ -13,6 +13,7 @@
 #include "beachdb/result.h"
 #include "json/path.h"
 #include "search/index_keys.h"
+#include "search/query/row_reader.h"
 #include "search/row.h"
 #include "search/source.h"
 #include "search/write/entry_list.h"
@@ -88,7 +89,7 @@ class Document {
   QueryContext& context_;
   Account* account_ = nullptr;
   DocumentId id_ = 0;
-  std::string row_bytes_;
+  RowReader rows_;
   std::optional<Row> row_;
   std::string entry_bytes_;
   std::optional<EntryList> entries_;
