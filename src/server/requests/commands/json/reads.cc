@@ -11,7 +11,6 @@
 #include "commands/subcommands.h"
 #include "json/format.h"
 #include "service/errors.h"
-#include "types/json/document.h"
 
 namespace beachdb::service {
 namespace {
@@ -113,7 +112,7 @@ Status JsonGet(Call& call) {
   ASSIGN_OR_RETURN(const types::Collection document, call.Open(1, types::Type::kJson));
   if (!document.is_stored()) return call.ReplyValue({});
   std::string buffer;
-  ASSIGN_OR_RETURN(std::string_view text, types::ReadDocument(document, buffer));
+  ASSIGN_OR_RETURN(std::string_view text, ReadJsonText(call, document, buffer));
   JsonMeter meter(call.records());
   std::string result;
   if (paths.size() > 1 || (paths.size() == 1 && paths.front() != ".")) {
@@ -139,7 +138,7 @@ Status JsonMGet(Call& call) {
     if (value && value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kJson) {
       ASSIGN_OR_RETURN(const types::Collection document,
                        call.Open(call.args[i], value, types::Type::kJson));
-      ASSIGN_OR_RETURN(const std::string_view text, types::ReadDocument(document, buffer));
+      ASSIGN_OR_RETURN(const std::string_view text, ReadJsonText(call, document, buffer));
       out.clear();
       ASSIGN_OR_RETURN(found, AppendJsonMatches(out, path, !path.is_legacy, text, meter));
     }

@@ -69,7 +69,7 @@ Status JsonTarget::Open(std::size_t key_index, std::size_t path_index) {
 
 Result<std::string_view> JsonTarget::Text() {
   if (text_.empty()) {
-    ASSIGN_OR_RETURN(text_, types::ReadDocument(*document_, buffer_));
+    ASSIGN_OR_RETURN(text_, ReadJsonText(call_, *document_, buffer_));
   }
   return text_;
 }
@@ -114,6 +114,12 @@ Status JsonTarget::Notify() const {
 
 Error JsonTarget::NoSuchPath(std::string_view suffix) const {
   return NoSuchJsonPath(path_text_, suffix);
+}
+
+Result<std::string_view> ReadJsonText(Call& call, const types::Collection& document,
+                                      std::string& buffer) {
+  if (document.has_body()) RETURN_IF_ERROR(call.Expect(document.metadata.count));
+  return types::ReadDocument(document, buffer);
 }
 
 Error NoSuchDocument() {

@@ -73,6 +73,11 @@ class JsonTarget {
   std::optional<json::Edit> edit_;
 };
 
+// Works like types::ReadDocument. A command that must run again with a higher work limit learns
+// that before it has read anything.
+Result<std::string_view> ReadJsonText(Call& call, const types::Collection& document,
+                                      std::string& buffer);
+
 Error NoSuchDocument();
 Error NoSuchJsonPath(std::string_view path, std::string_view suffix = {});
 Error WrongJsonKind(json::Kind wanted, std::string_view value);
