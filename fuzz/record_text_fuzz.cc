@@ -10,12 +10,13 @@
 #include "base/utf8.h"
 #include "text/encodings.h"
 #include "text/record_text.h"
+#include "tools/import/json_line.h"
 
 namespace {
 
-using beachdb::ParseJsonLine;
 using beachdb::ParseTsvLine;
 using beachdb::TextRecord;
+using beachdb::tools::ParseJsonLine;
 
 bool Same(const beachdb::Result<TextRecord>& a, const TextRecord& b) {
   return a.ok() && a->key == b.key && a->value == b.value &&

@@ -36,8 +36,13 @@ std::string EncodeCodePoint(std::uint32_t code) {
 // functions return false after they have set `error_`, which keeps Status out of the hot loop.
 class TextParser {
  public:
-  TextParser(std::string_view input, Meter& meter)
-      : begin_(input.data()), end_(begin_ + input.size()), at_(begin_), run_(at_), meter_(meter) {}
+  TextParser(std::string_view input, Meter& meter, std::size_t depth_max)
+      : begin_(input.data()),
+        end_(begin_ + input.size()),
+        at_(begin_),
+        run_(at_),
+        meter_(meter),
+        depth_max_(depth_max) {}
 
   Result<std::string> Run() {
     constexpr std::size_t kWorkPerByte = 2;
@@ -112,8 +117,8 @@ class TextParser {
         return ReadString();
       case '[':
       case '{':
-        if (depth == kDepthMax)
-          return Fail(fmt::format("recursion limit exceeded: more than {} levels", kDepthMax));
+        if (depth == depth_max_)
+          return Fail(fmt::format("{}: more than {} levels", kTooDeep, depth_max_));
         return *at_++ == '[' ? ReadArray(depth + 1) : ReadObject(depth + 1);
       case 't':
         return ReadWord("true");
@@ -309,6 +314,7 @@ class TextParser {
   const char* at_;
   const char* run_;  // the first byte of the input that is not yet copied
   Meter& meter_;
+  const std::size_t depth_max_;
   std::string out_;
   std::size_t written_ = 0;
   std::vector<Member> members_;  // of all objects that are open
@@ -320,8 +326,8 @@ class TextParser {
 
 }  // namespace
 
-Result<std::string> Parse(std::string_view input, Meter& meter) {
-  return TextParser(input.empty() ? "" : input, meter).Run();
+Result<std::string> Parse(std::string_view input, Meter& meter, std::size_t depth_max) {
+  return TextParser(input.empty() ? "" : input, meter, depth_max).Run();
 }
 
 }  // namespace beachdb::json

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/base64.h"
+#include "base/find_byte.h"
 #include "base/strings.h"
 #include "base/utf8.h"
 
@@ -71,8 +72,16 @@ std::string JsonText(std::string_view bytes) {
 }
 
 std::string JsonQuote(std::string_view text) {
-  std::string out = "\"";
+  // The bytes beyond ASCII are negative.
+  const auto needs_care = [](auto c) { return (c < ' ') | (c == '"') | (c == '\\') | (c == 0x7f); };
+  std::string out;
+  out.reserve(text.size() + 2);
+  out.push_back('"');
   while (!text.empty()) {
+    const std::string_view plain = BytesBefore(text, needs_care);
+    out += plain;
+    text.remove_prefix(plain.size());
+    if (text.empty()) break;
     const std::string_view next = text.substr(0, Utf8Length(text));
     text.remove_prefix(next.size());
     switch (next[0]) {

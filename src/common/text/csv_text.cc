@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
+#include <utility>
 
 #include <fmt/format.h>
 
+#include "base/find_byte.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "base/utf8.h"
@@ -35,24 +37,26 @@ bool IsComputed(std::string_view field) {
 }
 
 Result<std::string> ToField(std::string_view text) {
-  const bool has_controls = std::any_of(text.begin(), text.end(), [](char c) {
-    return static_cast<unsigned char>(c) < 0x20 && c != '\t' && c != '\n' && c != '\r';
-  });
+  const bool has_controls = HasByte(
+      text, [](auto c) { return (c >= 0) & (c < ' ') & (c != '\t') & (c != '\n') & (c != '\r'); });
   if (has_controls || !IsUtf8(text)) {
     return Error(
         Code::kInvalidArgument,
         fmt::format("'{}' is binary data, which CSV cannot hold: use --format jsonl or tsv",
                     EscapeBytes(text)));
   }
+  const auto is_special = [](auto c) {
+    return (c == ',') | (c == ';') | (c == '|') | (c == '"') | ((c >= 0) & (c < ' '));
+  };
   std::string field = IsComputed(text) ? "'" : "";
-  field += text;
-  const bool needs_quotes = field.find_first_of(",;|\"\t\r\n") != std::string::npos ||
-                            field.starts_with(' ') || field.ends_with(' ');
-  if (!needs_quotes) return field;
-  for (std::size_t at = 0; (at = field.find('"', at)) != std::string::npos; at += 2) {
-    field.insert(at, 1, '"');
+  if (!HasByte(text, is_special) && !text.starts_with(' ') && !text.ends_with(' '))
+    return std::move(field.append(text));
+  field.insert(0, 1, '"');
+  for (std::size_t quote = 0; (quote = text.find('"')) != std::string_view::npos;) {
+    field.append(text.substr(0, quote + 1)) += '"';
+    text.remove_prefix(quote + 1);
   }
-  return '"' + field + '"';
+  return std::move(field.append(text) += '"');
 }
 
 // Normalizes a column name for comparison, by trimming spaces and converting ASCII letters to lower
@@ -101,6 +105,13 @@ bool CsvRecord::AddLine(std::string_view line) {
   bool at_begin = !quoted_;  // true at the start of a field
   bool closed = false;       // true after the field's closing quote
   for (std::size_t i = 0; i < line.size(); ++i) {
+    if (!at_begin && !closed) {
+      // The last byte may be the CR of a CRLF line ending.
+      const char end = quoted_ ? '"' : separator_;
+      const std::size_t size = std::min(line.find(end, i), line.size() - 1) - i;
+      fields_.back() += line.substr(i, size);
+      i += size;
+    }
     const char c = line[i];
     if (quoted_) {
       if (c != '"') {

@@ -80,6 +80,7 @@ TEST(CsvTextTest, WhatIsWrittenIsReadAndNeverComputed) {
   }
   EXPECT_THAT(ToCsvLine("\xff", "v").error().message(), HasSubstr("'\\xff' is binary data"));
   EXPECT_FALSE(ToCsvLine("k", std::string(1, '\0')).ok());
+  EXPECT_FALSE(ToCsvLine("k", std::string(20, 'a') + '\x1f' + std::string(20, 'b')).ok());
 }
 
 }  // namespace

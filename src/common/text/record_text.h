@@ -9,16 +9,14 @@
 //           A value with a TTL has its expiry time in seconds, such as "expires_at":9. If that time
 //           is not a whole second, the record also has the exact time: "expires_at_ms":8500.
 //
-// The parsers accept a line entirely or not at all. They return kInvalidArgument with what was
-// expected and what was found.
+// The parser of JSONL is in tools/import/json_line.h. The parsers accept a line entirely or not at
+// all. They return kInvalidArgument with what was expected and what was found.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
-
-#include <nlohmann/json_fwd.hpp>
 
 #include "beachdb/options.h"
 #include "beachdb/result.h"
@@ -41,6 +39,9 @@ struct TextRecord {
   std::optional<std::uint64_t> expires_at_ms = {};
   bool value_is_null = false;  // true if `value` is the text of a JSON null
 };
+
+// Returns the error of a parser.
+Error Expected(std::string_view what, std::string_view found);
 
 std::string TsvEscape(std::string_view bytes);
 Result<std::string> TsvUnescape(std::string_view text);
@@ -66,18 +67,5 @@ std::string ToJsonLine(std::string_view key, std::string_view value, std::uint64
 inline std::uint64_t MillisecondEnd(std::uint64_t expires_at_ms) {
   return expires_at_ms % 1000 != 0 && expires_at_ms != UINT64_MAX ? expires_at_ms : 0;
 }
-Result<TextRecord> ParseJsonLine(std::string_view line);
-// Sets the expiry times of `record` from the fields that a line of any type may have.
-Status ReadJsonExpiry(const nlohmann::json& object, TextRecord& record);
-
-// The names of the JSON fields that hold the key and the value. They are used to import JSON
-// objects that another program has written.
-struct JsonFields {
-  std::string key;
-  // The name of the field that holds the value. If it is empty, the original text of the whole
-  // object becomes the value.
-  std::string value;
-};
-Result<TextRecord> ParseJsonObject(std::string_view line, const JsonFields& fields);
 
 }  // namespace beachdb

@@ -13,6 +13,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "base/utf8.h"
+#include "tools/import/json_line.h"
 
 namespace beachdb::tools {
 namespace {
@@ -114,14 +115,14 @@ Result<TextRecord> ParseChunkLine(std::string_view line) {
       !object.contains("elements"))
     return BadChunkLine(R"(the fields "key", "type" and "elements")");
   TextRecord record;
-  RETURN_IF_ERROR(ReadJsonExpiry(object, record));
   types::Chunk chunk;
   std::string rows;
   for (auto field = object.begin(); field != object.end(); ++field) {
     const std::string& name = field.key();
-    if (name == "expires_at" || name == "expires_at_ms") continue;
     const bool is_count = field->is_number_unsigned() && field->get<std::uint64_t>() <= INT64_MAX;
-    if (name == "key" || name == "key_base64") {
+    if (IsExpiryField(name)) {
+      RETURN_IF_ERROR(ReadExpiryField(name, field->dump(), record));
+    } else if (name == "key" || name == "key_base64") {
       ASSIGN_OR_RETURN(record.key, name == "key" ? BytesOfJson(*field) : Base64OfJson(*field));
     } else if (name == "elements") {
       ASSIGN_OR_RETURN(rows, RowsOfJson(*field));

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/crc32c.h"
+#include "base/find_byte.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "base/utf8.h"
@@ -20,6 +21,7 @@
 #include "text/record_text.h"
 #include "tools/import/chunk_json.h"
 #include "tools/import/expiry_unit.h"
+#include "tools/import/json_line.h"
 
 namespace beachdb::tools {
 namespace {
@@ -143,9 +145,8 @@ bool IsBinary(std::string_view line) {
   const std::size_t tab = line.find('\t');
   if (tab % 2 == line.size() % 2 && (tab ^ 1u) < line.size() && line[tab ^ 1u] == '\0')
     return false;
-  return line.starts_with("\xff\xff") || std::ranges::any_of(line, [](unsigned char c) {
-           return c < '\a' || (c > '\r' && c < 0x1a);
-         });
+  return line.starts_with("\xff\xff") ||
+         HasByte(line, [](auto c) { return ((c >= 0) & (c < '\a')) | ((c > '\r') & (c < 0x1a)); });
 }
 
 // Returns the columns of the key and the value if a TSV line names them.
@@ -445,9 +446,8 @@ Status LoadInput::AddRowTo(WriteBatch& batch) {
   }
   if (is_short) Note(kShortRow);
   if (row.ends_with('\n')) row.remove_suffix(1);
-  const std::size_t last_line = row.rfind('\n');
-  if (last_line != std::string_view::npos && !has_export_header_ &&
-      row.find(columns_->separator, last_line) != std::string_view::npos) {
+  if (!has_export_header_ && row.find('\n') != std::string_view::npos &&
+      row.find(columns_->separator, row.rfind('\n')) != std::string_view::npos) {
     Note("a quoted field spans several lines, which were read as one row");
   }
   const std::string_view value =
