@@ -78,10 +78,12 @@ std::string JsonQuote(std::string_view text) {
   out.reserve(text.size() + 2);
   out.push_back('"');
   while (!text.empty()) {
-    const std::string_view plain = BytesBefore(text, needs_care);
-    out += plain;
-    text.remove_prefix(plain.size());
-    if (text.empty()) break;
+    if (!needs_care(static_cast<signed char>(text.front()))) {
+      const std::string_view plain = BytesBefore(text, needs_care);
+      out += plain;
+      text.remove_prefix(plain.size());
+      continue;
+    }
     const std::string_view next = text.substr(0, Utf8Length(text));
     text.remove_prefix(next.size());
     switch (next[0]) {

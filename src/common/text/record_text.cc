@@ -67,12 +67,6 @@ std::string TsvEscape(std::string_view bytes) {
   std::string text;
   text.reserve(bytes.size());
   for (std::size_t i = 0; i < bytes.size(); ++i) {
-    // The bytes beyond ASCII are negative.
-    const std::string_view plain =
-        BytesBefore(bytes.substr(i), [](auto byte) { return (byte <= '\r') | (byte == '\\'); });
-    text += plain;
-    i += plain.size();
-    if (i == bytes.size()) break;
     const char c = bytes[i];
     switch (c) {
       case '\t':
@@ -89,7 +83,11 @@ std::string TsvEscape(std::string_view bytes) {
         break;
       default:
         if (c != 0 && static_cast<unsigned char>(c) < 0x80) {
-          text.push_back(c);
+          // The bytes beyond ASCII are negative.
+          const auto needs_care = [](auto byte) { return (byte <= '\r') | (byte == '\\'); };
+          const std::size_t more = BytesBefore(bytes.substr(i + 1), needs_care).size();
+          text += bytes.substr(i, 1 + more);
+          i += more;
         } else if (const std::size_t length = Utf8Length(bytes.substr(i)); length > 1) {
           text += bytes.substr(i, length);
           i += length - 1;
