@@ -27,8 +27,7 @@ struct LineField {
 using LineFields = std::vector<LineField>;
 
 std::string KindInWords(std::string_view text) {
-  constexpr std::string_view kNames[] = {"null", "boolean", "number", "string", "array", "object"};
-  return fmt::format("a JSON {}", kNames[static_cast<std::size_t>(json::KindOf(text))]);
+  return fmt::format("a JSON {}", json::TypeName(text));
 }
 
 // REQUIRES: `string` is a valid JSON string, which need not be compact.
