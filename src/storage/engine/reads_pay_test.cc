@@ -2,6 +2,7 @@
 // tree/read_debt.h). The times in the comments are the cost model's estimates.
 #include <filesystem>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,6 +47,27 @@ TEST_F(ReadsPayTest, ScansThatHavePaidEnoughGetLevel0Merged) {
   // Level 0 adds 160 microseconds to each scan, and the compaction costs just over 10 milliseconds.
   EXPECT_EQ(runs_after_scans(55), 2u);
   EXPECT_EQ(runs_after_scans(25), 0u);
+}
+
+TEST_F(ReadsPayTest, OnlyGetsThatSearchTablesPayForAMerge) {
+  Db db = Open();
+  for (int run = 0; run < 2; ++run) {
+    ASSERT_TRUE(db.Put("flushed", "x", {Durability::kBuffered}).ok());
+    ASSERT_TRUE(db.Flush().ok());
+  }
+  ASSERT_TRUE(db.Put("recent", "x", {Durability::kBuffered}).ok());
+  const auto runs_after_gets = [&](std::string_view key) {
+    for (int i = 0; i < 150'000; ++i) {
+      KeyLookup lookups[] = {{key}, {key}};
+      db.LookupMany(std::span(lookups).first(1 + i % 2));
+      EXPECT_TRUE(lookups[0].value.has_value());
+    }
+    without_timers_.AwaitIdle();
+    return db.GetStats().levels[0].files;
+  };
+  // Searching two tables costs 18 milliseconds in these gets, and the compaction costs 10.
+  EXPECT_EQ(runs_after_gets("recent"), 2u);
+  EXPECT_EQ(runs_after_gets("flushed"), 0u);
 }
 
 TEST_F(ReadsPayTest, ScansOverDeletedKeysPayForTheMergeThatDropsThem) {

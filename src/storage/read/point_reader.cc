@@ -88,9 +88,13 @@ struct PinnedAnswers {
 
 }  // namespace
 
-void PointReader::FindCandidates(std::string_view key, Candidates& candidates) const {
-  candidates.key = key;
-  candidates.hash = Hash64(key);
+void PointReader::Candidates::SetKey(std::string_view wanted) {
+  key = wanted;
+  hash = Hash64(key);
+}
+
+void PointReader::FindCandidates(Candidates& candidates) const {
+  const std::string_view key = candidates.key;
   candidates.count = 0;
   candidates.more = false;
   const auto add = [&](TableSlot& slot) {
@@ -293,14 +297,18 @@ void PointReader::Count(std::uint64_t gets, std::uint64_t found) {
   context_.counters.gets.Add(gets);
   if (found > 0) context_.counters.gets_found.Add(found);
   const std::uint64_t level0_runs = state_.levels[0].tables().size();
-  if (level0_runs > 0) context_.read_debt.Charge({.runs = level0_runs, .gets = gets});
+  const std::uint64_t table_gets = std::exchange(table_gets_, 0);
+  if (level0_runs > 0 && table_gets > 0)
+    context_.read_debt.Charge({.runs = level0_runs, .gets = table_gets});
 }
 
 template <typename Notes>
 Status PointReader::Get(std::string_view key, PointHit* hit, Notes&& notes) {
   Candidates candidates;
-  FindCandidates(key, candidates);
+  candidates.SetKey(key);
+  FindCandidates(candidates);  // The filters of the tables load while the memtables are searched.
   if (!SearchMemTables(candidates, hit, notes)) {
+    ++table_gets_;
     RETURN_IF_ERROR(SearchTables(candidates, 0, hit, notes));
     if (NeedsValue(*hit)) [[unlikely]] {
       RETURN_IF_ERROR(FollowReference(key, ReferenceOf(*hit), hit, notes));
@@ -399,17 +407,21 @@ template <typename Answers>
 Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers& answers) {
   NoReadNotes notes;
   for (std::size_t i = 0; i < lookups.size(); ++i) {
-    FindCandidates(answers.Key(base + i), lookups[i].candidates);
+    lookups[i].candidates.SetKey(answers.Key(base + i));
     state_.active->PrefetchFilter(lookups[i].candidates.hash);
     for (const auto& waiting : state_.waiting) waiting->PrefetchFilter(lookups[i].candidates.hash);
   }
   if (!state_.active->empty()) PrefetchFromMemTable(lookups);
-  std::uint64_t filter_negatives = 0;
   for (Lookup& lookup : lookups) {
     if (base > 0) lookup.hit = PointHit();  // The first group gets new Lookup objects.
     lookup.decided = SearchMemTables(lookup.candidates, &lookup.hit, notes);
-    lookup.aimed = !lookup.decided && AimAtTable(lookup, filter_negatives);
+    if (lookup.decided) continue;
+    ++table_gets_;
+    FindCandidates(lookup.candidates);
   }
+  std::uint64_t filter_negatives = 0;
+  for (Lookup& lookup : lookups)
+    lookup.aimed = !lookup.decided && AimAtTable(lookup, filter_negatives);
   context_.counters.filter_negatives.Add(filter_negatives);
   bool missing = false;
   for (Lookup& lookup : lookups) {

@@ -119,6 +119,8 @@ class PointReader {
 
   // The tables that may hold one key, newest first.
   struct Candidates {
+    void SetKey(std::string_view wanted);
+
     std::string_view key;
     std::uint64_t hash = 0;
     std::size_t count = 0;
@@ -147,7 +149,7 @@ class PointReader {
     return work();
   }
 
-  void FindCandidates(std::string_view key, Candidates& candidates) const;
+  void FindCandidates(Candidates& candidates) const;
   template <typename Notes>
   bool SearchMemTables(const Candidates& candidates, PointHit* hit, Notes& notes);
   // Searches the candidate tables in order, starting at index `first`.
@@ -229,6 +231,7 @@ class PointReader {
   bool skips_values_ = false;
   bool reports_expired_ = false;
   LoadLimit* limit_ = nullptr;
+  std::uint64_t table_gets_ = 0;  // the gets since the latest Count that no memtable has answered
 };
 
 }  // namespace beachdb
