@@ -33,9 +33,7 @@ std::string WithWord(const Error& error) {
 }
 
 constexpr std::size_t kNumberLineMax = 24;
-// A string of up to this size is written in place, because one resize costs less than three
-// appends.
-constexpr std::size_t kShortStringMax = 999;
+constexpr std::size_t kShortStringMax = 32;
 
 char* StoreLineEnd(char* at) {
   StoreFixed16(at, '\r' | '\n' << 8);
@@ -48,21 +46,18 @@ char* StoreNumberLine(char* at, char sign, std::int64_t number) {
   return StoreLineEnd(std::to_chars(at + 1, at + kNumberLineMax - 2, number).ptr);
 }
 
+// Writes the string in place. The space has a constant size, which a few stores fill. Filling a
+// variable size takes longer than writing the string.
 void AppendShortString(std::string& out, std::string_view bytes) {
-  constexpr std::size_t kInlineCopyMax = 32;
+  constexpr std::size_t kSpace = 48;
   const std::size_t size = bytes.size(), begin = out.size();
-  out.append(size + (size < 10 ? 6 : size < 100 ? 7 : 8), '$');
-  char* at = &out[begin + 1];
-  if (size >= 100) *at++ = static_cast<char>('0' + size / 100);
-  if (size >= 10) *at++ = static_cast<char>('0' + size / 10 % 10);
+  char* const first = &out.append(kSpace, '$')[begin];
+  char* at = first + 1;
+  if (size >= 10) *at++ = static_cast<char>('0' + size / 10);
   *at++ = static_cast<char>('0' + size % 10);
   at = StoreLineEnd(at);
-  if (size <= kInlineCopyMax) {
-    CopyBytes(at, bytes);
-  } else {
-    std::copy_n(bytes.data(), size, at);
-  }
-  StoreLineEnd(at + size);
+  CopyBytes(at, bytes);
+  out.erase(begin + static_cast<std::size_t>(StoreLineEnd(at + size) - first));
 }
 
 }  // namespace
@@ -87,6 +82,10 @@ Reply& Reply::Raw(std::string_view written) {
 }
 
 Reply& Reply::NumberLine(char sign, std::int64_t number) {
+  if (number >= 0 && number < 10) {
+    out_ += {sign, static_cast<char>('0' + number), '\r', '\n'};
+    return *this;
+  }
   char line[kNumberLineMax];
   return Raw({line, StoreNumberLine(line, sign, number)});
 }
@@ -127,7 +126,8 @@ Reply& Reply::Bytes(std::string_view bytes) {
     return *this;
   }
   Head('$', Tag::kBytes, bytes.size()).Raw(bytes);
-  return native() ? *this : Raw("\r\n");
+  if (!native()) out_.append("\r\n", 2);
+  return *this;
 }
 
 Reply& Reply::Text(std::string_view text) {
