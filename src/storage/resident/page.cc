@@ -43,7 +43,7 @@ Page::~Page() { SetCapacity(0); }
 void Page::SetCapacity(std::size_t capacity) {
   CHECK(capacity <= UINT16_MAX);
   const auto memory_with = [](std::size_t bytes) {
-    constexpr std::size_t kBookkeepingBytes = 192;  // in the allocator, and in the list of pages
+    constexpr std::size_t kBookkeepingBytes = 320;  // in the allocator, and in the list of pages
     return static_cast<std::int64_t>(bytes == 0 ? 0 : sizeof(Page) + bytes + kBookkeepingBytes);
   };
   memory_.Add(memory_with(capacity) - memory_with(capacity_));

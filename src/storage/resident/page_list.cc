@@ -11,6 +11,13 @@ std::uint64_t StartOf(std::uint8_t part, std::uint64_t head) {
   return std::uint64_t{part} << 56 | head >> 8;
 }
 
+// Returns a number below 64 that is usually the same for neighbors in a sequence of numbered keys.
+// The size separates the kinds of records whose keys start alike.
+std::size_t HintSlotOf(const PagePosition& position) {
+  constexpr std::uint64_t kGoldenRatio = 0x9e37'79b9'7f4a'7c15;
+  return (((position.head >> 6) + position.key.size() + position.part()) * kGoldenRatio) >> 58;
+}
+
 }  // namespace
 
 PagePosition::PagePosition(std::string_view in_part, std::string_view at, ScanOrder direction)
@@ -32,20 +39,26 @@ std::size_t PageList::CountBefore(const PagePosition& position) const {
   if (first == starts_.size() || starts_[first] != start) return first;
   const std::span tied = std::span(entries_).subspan(
       first, CountLess<std::uint64_t>(std::span(starts_).subspan(first), start + 1));
-  const auto after = std::ranges::partition_point(tied, [&](const Entry& entry) {
-    return entry.from_head != position.head ? entry.from_head < position.head
-                                            : position.IsAfter(entry.page->from());
-  });
+  const auto after = std::ranges::partition_point(
+      tied, [&](const Entry& entry) { return entry.BeginsBefore(position); });
   return first + static_cast<std::size_t>(after - tied.begin());
 }
 
 PageList::Entry* PageList::Find(const PagePosition& position) {
+  static_assert(kPagesMax <= UINT16_MAX);
+  std::uint16_t& hint = hints_[HintSlotOf(position)];
+  if (hint < entries_.size()) {
+    Entry& entry = entries_[hint];
+    if (entry.part == position.part() && entry.BeginsBefore(position) && entry.EndsAfter(position))
+      return &entry;
+  }
   const std::size_t before = CountBefore(position);
   if (before == 0) return nullptr;
+  hint = static_cast<std::uint16_t>(before - 1);
   Entry& entry = entries_[before - 1];
   if (entry.part != position.part() || entry.to_head < position.head) return nullptr;
   entry.page->Prefetch();
-  return entry.to_head > position.head || position.IsBefore(entry.page->to()) ? &entry : nullptr;
+  return entry.EndsAfter(position) ? &entry : nullptr;
 }
 
 Page* PageList::Read(const PagePosition& position) {
@@ -57,7 +70,7 @@ Page* PageList::Read(const PagePosition& position) {
 }
 
 void PageList::Prefetch(std::span<const std::string_view> keys) {
-  std::array<const Entry*, kPrefetchMax> found = {};
+  std::array<const Entry*, kPrefetchMax> found;  // NOLINT(*-member-init): the loop sets it.
   for (std::size_t i = 0; i < keys.size(); ++i) found[i] = Find(PagePosition(keys[i]));
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (found[i] != nullptr) found[i]->page->PrefetchRecordOf(keys[i]);

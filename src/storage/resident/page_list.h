@@ -5,6 +5,7 @@
 // Thread safety: none.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -75,6 +76,15 @@ class PageList {
   struct Entry {
     explicit Entry(PageRef listed);
 
+    // REQUIRES for both functions: the position is in the entry's part.
+    bool BeginsBefore(const PagePosition& position) const {
+      return from_head != position.head ? from_head < position.head
+                                        : position.IsAfter(page->from());
+    }
+    bool EndsAfter(const PagePosition& position) const {
+      return to_head != position.head ? to_head > position.head : position.IsBefore(page->to());
+    }
+
     PageRef page;
     std::uint64_t from_head;
     std::uint64_t to_head;
@@ -98,6 +108,9 @@ class PageList {
   // For each entry, its part and the first bytes of from_head. A search of this dense copy has few
   // cache misses.
   std::vector<std::uint64_t> starts_;
+  // Each slot has the index of the entry that the latest search for a similar key has found. It
+  // saves the search after a prefetch, and at the ends of a queue. A wrong index does no harm.
+  std::array<std::uint16_t, 64> hints_ = {};
   std::size_t own_hand_ = 0;  // for the evictions of a full list
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/try.h"
@@ -236,10 +237,16 @@ Result<bool> GetMember(const Collection& collection, std::string_view name, std:
 }
 
 void PrefetchMembers(const Collection& collection, std::span<const std::string_view> names) {
-  std::array<std::optional<PartKey>, Records::kPrefetchMax> keys;
+  constexpr std::size_t kKeyStartBytes = 64;
+  char starts[Records::kPrefetchMax][kKeyStartBytes];
   std::array<std::string_view, Records::kPrefetchMax> views;
-  for (std::size_t i = 0; i < names.size(); ++i)
-    views[i] = keys[i].emplace(JoinMemberKey(collection, HashOfMember(collection, names[i]), {}));
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const PartKey key = JoinMemberKey(collection, HashOfMember(collection, names[i]),
+                                      names[i].substr(0, kKeyStartBytes));
+    views[i] = std::string_view(key).substr(0, kKeyStartBytes);
+    CopyBytes(starts[i], views[i]);
+    views[i] = {starts[i], views[i].size()};
+  }
   collection.records().Prefetch({views.data(), names.size()});
 }
 

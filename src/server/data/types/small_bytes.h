@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
+
 namespace beachdb::types {
 
 template <std::size_t kInlineSize>
@@ -18,7 +20,9 @@ class SmallBytes {
     if (size_ + bytes.size() > kInlineSize) [[unlikely]] {
       if (size_ <= kInlineSize) large_.assign(inline_, size_);
       large_.append(bytes);
-    } else if (!bytes.empty()) {
+    } else if (constexpr std::size_t kShortBytes = 32; bytes.size() <= kShortBytes) {
+      CopyBytes(inline_ + size_, bytes);
+    } else {
       std::memcpy(inline_ + size_, bytes.data(), bytes.size());
     }
     size_ += bytes.size();
