@@ -4,12 +4,12 @@
 #include "types/count_tree/count_tree.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <set>
 #include <span>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/try.h"
@@ -94,12 +94,13 @@ bool CountNode::Decode(std::string labels, std::string_view counts, std::uint64_
     if (size != omitted && (!GetNodeNumber(counts, count) || count == 0 || count >= total))
       return false;
     total -= count;
-    slots_[size] = {label_offset, static_cast<std::uint32_t>(label_size), count, id};
+    counts_[size] = count;
+    slots_[size] = {label_offset, static_cast<std::uint32_t>(label_size), id};
   }
   if (omitted >= size || total == 0 || !counts.empty()) return false;
   size_ = size;
   omitted_ = omitted;
-  slots_[omitted_].count = total;
+  counts_[omitted_] = total;
   return true;
 }
 
@@ -111,8 +112,9 @@ void CountNode::Assign(std::span<const Child> children, std::size_t changed) {
   omitted_ = changed;
   for (const Child& child : children) {
     PutLengthPrefixed(labels_, child.label);
+    counts_[size_] = child.count;
     slots_[size_++] = {static_cast<std::uint32_t>(labels_.size() - child.label.size()),
-                       static_cast<std::uint32_t>(child.label.size()), child.count, child.id};
+                       static_cast<std::uint32_t>(child.label.size()), child.id};
     if (child.id != 0) PutVarint64(labels_, child.id);
     total_ += child.count;
   }
@@ -130,14 +132,20 @@ void CountNode::EncodeCounts(std::string& out) const {
   constexpr std::size_t kMaxVarintSize = 10;
   char buffer[kMaxChildren * kMaxVarintSize];
   char* end = StoreVarint64(buffer, omitted_);
-  for (std::size_t i = 0, size = size_, omitted = omitted_; i < size; ++i) {
-    if (i != omitted) end = StoreVarint64(end, count(i));
+  const std::span counts = std::span(counts_).first(size_);
+  for (const std::span stored : {counts.first(omitted_), counts.subspan(omitted_ + 1)}) {
+    // The counts of most leaves take one byte, and the compiler then uses vector instructions.
+    if (std::accumulate(stored.begin(), stored.end(), std::uint64_t{0}, std::bit_or()) < 0x80) {
+      end = std::ranges::transform(stored, end, [](auto n) { return static_cast<char>(n); }).out;
+    } else {
+      for (const std::uint64_t count : stored) end = StoreVarint64(end, count);
+    }
   }
   out.append(buffer, static_cast<std::size_t>(end - buffer));
 }
 
 bool CountNode::SetCount(std::size_t i, std::uint64_t count) {
-  total_ += count - std::exchange(slots_[i].count, count);
+  total_ += count - std::exchange(counts_[i], count);
   return std::exchange(omitted_, i) != i;
 }
 
@@ -149,8 +157,11 @@ void CountNode::InsertLeaf(std::size_t i, const Child& leaf) {
   labels_.insert(offset, encoded);
   std::copy_backward(IteratorAt(slots_, i), IteratorAt(slots_, size_),
                      IteratorAt(slots_, size_ + 1));
+  std::copy_backward(IteratorAt(counts_, i), IteratorAt(counts_, size_),
+                     IteratorAt(counts_, size_ + 1));
   const auto label_size = static_cast<std::uint32_t>(leaf.label.size());
-  slots_[i] = {offset + size - label_size, label_size, leaf.count, 0};
+  slots_[i] = {offset + size - label_size, label_size, 0};
+  counts_[i] = leaf.count;
   omitted_ = i;
   total_ += leaf.count;
   for (++size_; ++i < size_;) slots_[i].label_offset += size;
@@ -159,17 +170,30 @@ void CountNode::InsertLeaf(std::size_t i, const Child& leaf) {
 void CountNode::EraseLeaf(std::size_t i) {
   const std::uint32_t offset = OffsetOfLeaf(i), size = OffsetOfLeaf(i + 1) - offset;
   labels_.erase(offset, size);
-  total_ -= slots_[i].count;
+  total_ -= counts_[i];
+  std::copy(IteratorAt(counts_, i + 1), IteratorAt(counts_, size_), IteratorAt(counts_, i));
   std::copy(IteratorAt(slots_, i + 1), IteratorAt(slots_, size_), IteratorAt(slots_, i));
   omitted_ = 0;
   for (--size_; i < size_; ++i) slots_[i].label_offset -= size;
 }
 
+inline std::uint64_t CountNode::HeadOfLabel(std::size_t i) const {
+  constexpr std::size_t kHeadBytes = sizeof(std::uint64_t);
+  const Slot& slot = slots_[i];
+  if (labels_.size() - slot.label_offset < kHeadBytes) return KeyPrefix64(label(i));
+  const std::uint64_t head = __builtin_bswap64(LoadFixed64(&labels_[slot.label_offset]));
+  return slot.label_size < kHeadBytes ? head & ~(UINT64_MAX >> 8 * slot.label_size) : head;
+}
+
+// The search does not branch on its comparisons, because half of them would be mispredicted.
 std::size_t CountNode::FindLabel(std::string_view key) const {
+  const std::uint64_t head = KeyPrefix64(key);
   std::size_t low = 0;
-  for (std::size_t high = size_; high - low > 1;) {
-    const std::size_t middle = (low + high) / 2;
-    (BytesLess(key, label(middle)) ? high : low) = middle;
+  for (std::size_t left = size_; left > 1; left -= left / 2) {
+    const std::uint64_t other = HeadOfLabel(low + left / 2);
+    bool is_reached = other < head;
+    if (other == head) is_reached = label(low + left / 2) <= key;
+    low += left / 2 & -static_cast<std::size_t>(is_reached);
   }
   return low;
 }
@@ -244,11 +268,14 @@ Status CountTree::Descend(std::size_t depth) {
 
 Status CountTree::SeekRank(std::uint64_t rank) {
   if (rank >= total()) return collection_->Damaged("its count tree has too few elements");
-  rank_ = 0;
+  std::uint64_t left = rank;
   for (std::size_t depth = 0;; ++depth) {
     Step& step = path_[depth];
-    for (step.index = 0; rank - rank_ >= step.node->count(step.index); ++step.index)
-      rank_ += step.node->count(step.index);
+    const CountNode& node = *step.node;
+    std::size_t index = 0;
+    while (left >= node.count(index)) left -= node.count(index++);
+    step.index = index;
+    rank_ = rank - left;
     if (HeightAt(depth) == 0) return OkStatus();
     RETURN_IF_ERROR(Descend(depth));
   }
@@ -260,7 +287,7 @@ Status CountTree::SeekLabel(std::string_view key) {
   for (std::size_t depth = 0;; ++depth) {
     Step& step = path_[depth];
     step.index = step.node->FindLabel(key);
-    for (std::size_t i = 0; i < step.index; ++i) rank_ += step.node->count(i);
+    rank_ += step.node->CountBefore(step.index);
     if (HeightAt(depth) == 0) return OkStatus();
     RETURN_IF_ERROR(Descend(depth));
   }
@@ -268,13 +295,19 @@ Status CountTree::SeekLabel(std::string_view key) {
 
 Result<bool> CountTree::Next() {
   if (is_last()) return false;
-  RETURN_IF_ERROR(SeekRank(rank_ + count()));
+  rank_ += count();
+  if (Step& step = path_.back(); ++step.index == step.node->size())
+    RETURN_IF_ERROR(SeekRank(rank_));
   return true;
 }
 
 Result<bool> CountTree::Previous() {
   if (is_first()) return false;
-  RETURN_IF_ERROR(SeekRank(rank_ - 1));
+  if (Step& step = path_.back(); step.index > 0) {
+    rank_ -= step.node->count(--step.index);
+  } else {
+    RETURN_IF_ERROR(SeekRank(rank_ - 1));
+  }
   return true;
 }
 

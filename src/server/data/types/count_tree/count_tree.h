@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <span>
 #include <string>
@@ -47,6 +48,9 @@ class CountNode {
     std::uint64_t id = 0;  // 0 for a leaf
   };
 
+  // NOLINTNEXTLINE(*-member-init,*-use-equals-default): the arrays are valid only up to size().
+  CountNode() {}
+
   // Decodes both records of a node with `total` elements. A node of height 0 has leaves as its
   // children. Returns false if the bytes are malformed.
   bool Decode(std::string labels, std::string_view counts, std::uint64_t total, std::size_t height);
@@ -59,7 +63,10 @@ class CountNode {
 
   std::size_t size() const { return size_; }
   std::uint64_t total() const { return total_; }
-  std::uint64_t count(std::size_t i) const { return slots_[i].count; }
+  std::uint64_t count(std::size_t i) const { return counts_[i]; }
+  std::uint64_t CountBefore(std::size_t i) const {
+    return std::accumulate(counts_.data(), counts_.data() + i, std::uint64_t{0});
+  }
   std::uint64_t child_id(std::size_t i) const { return slots_[i].id; }
   std::string_view label(std::size_t i) const {
     return {labels_.data() + slots_[i].label_offset, slots_[i].label_size};
@@ -77,7 +84,6 @@ class CountNode {
   struct Slot {
     std::uint32_t label_offset;
     std::uint32_t label_size;
-    std::uint64_t count;
     std::uint64_t id;
   };
 
@@ -86,11 +92,15 @@ class CountNode {
     return i == 0 ? 0 : slots_[i - 1].label_offset + slots_[i - 1].label_size;
   }
 
+  // Works like KeyPrefix64(label(i)), without a loop for a short label.
+  std::uint64_t HeadOfLabel(std::size_t i) const;
+
   std::string labels_;
   std::size_t size_ = 0;
   std::size_t omitted_ = 0;
   std::uint64_t total_ = 0;
-  std::array<Slot, kMaxChildren> slots_ = {};
+  std::array<std::uint64_t, kMaxChildren> counts_;
+  std::array<Slot, kMaxChildren> slots_;
 };
 
 // Holds the decoded nodes that the cursor of a count tree has left, so that it can return to them
