@@ -1,6 +1,7 @@
 #include "types/list/list_body.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,7 @@ namespace {
 
 using Run = ListRuns::Run;
 
-// A run of up to this many elements is read by lookups, which are cheaper than starting a scan.
+// Up to this many elements are read by lookups, which are cheaper than starting a scan.
 constexpr std::uint64_t kLookupsMax = 8;
 // Fewer elements are deleted singly, because many range deletes slow down all readers.
 constexpr std::uint64_t kRangeDeleteMin = Collection::kFewRecords;
@@ -24,34 +25,56 @@ PartKey ElementKey(const Collection& list, std::uint64_t number) {
   return key;
 }
 
-// Reads the elements of runs in one direction.
+// Reads the elements of runs in one direction. Runs that only a few removed elements separate share
+// one scan.
 class RunReader {
  public:
   RunReader(const Collection& list, ListEnd from, const ListVisitor& visit)
       : list_(list), is_forward_(from == ListEnd::kLeft), visit_(visit) {}
 
-  // Visits the elements of the run, and returns whether the visitor wants more.
-  Result<bool> Read(Run run) {
-    unread_ = run;
-    RETURN_IF_ERROR(run.count <= kLookupsMax ? LookUp() : Scan());
-    if (wants_more_ && unread_.count > 0) return list_.Damaged("an element is missing");
-    return wants_more_;
+  // Takes the next run, and returns whether the visitor wants more.
+  Result<bool> Add(Run run) {
+    if (size_ > 0 && !MayJoin(run)) RETURN_IF_ERROR(Read());
+    if (!wants_more_) return false;
+    runs_[size_++] = run;
+    unread_ += run.count;
+    return true;
+  }
+
+  // Visits the elements of the runs that are left.
+  Status Read() {
+    if (size_ > 0) RETURN_IF_ERROR(unread_ <= kLookupsMax ? LookUp() : Scan());
+    if (wants_more_ && unread_ > 0) return list_.Damaged("an element is missing");
+    size_ = current_ = 0;
+    return OkStatus();
   }
 
  private:
-  std::uint64_t NextNumber() const { return is_forward_ ? unread_.number : unread_.end() - 1; }
+  // The numbers between two adjacent runs of pushed elements belong to no element.
+  bool MayJoin(Run run) const {
+    constexpr std::uint64_t kGapMax = 8;
+    const Run last = runs_[size_ - 1];
+    const std::uint64_t gap = is_forward_ ? run.number - last.end() : last.number - run.end();
+    return size_ < runs_.size() && last.is_pushed() && run.is_pushed() && gap <= kGapMax;
+  }
+
+  std::uint64_t NextNumber() const {
+    return is_forward_ ? runs_[current_].number : runs_[current_].end() - 1;
+  }
   // REQUIRES: `key` has the prefix of the list's elements.
   bool IsNextKey(std::string_view key) const {
     return key.size() == kPartPrefixSize + sizeof(std::uint64_t) &&
            ReadBigEndian(key.substr(kPartPrefixSize)) == NextNumber();
   }
 
-  // Visits the next element, and returns whether to read another one of this run.
+  // Visits the next element, and returns whether to read another one of these runs.
   Result<bool> Deliver(std::string_view element) {
-    if (is_forward_) ++unread_.number;
-    --unread_.count;
+    Run& run = runs_[current_];
+    if (is_forward_) ++run.number;
+    if (--run.count == 0) ++current_;
+    --unread_;
     ASSIGN_OR_RETURN(wants_more_, visit_(element));
-    return wants_more_ && unread_.count > 0;
+    return wants_more_ && unread_ > 0;
   }
 
   Status LookUp() {
@@ -65,10 +88,10 @@ class RunReader {
     return OkStatus();
   }
 
-  // The bounds enclose living elements only, so the scan meets no tombstones of earlier pops.
+  // Both bounds are at living elements, so the scan meets no tombstones of earlier pops.
   Status Scan() {
-    const PartKey from = ElementKey(list_, unread_.number);
-    const PartKey to = ElementKey(list_, unread_.end());
+    const PartKey from = ElementKey(list_, runs_[is_forward_ ? 0 : size_ - 1].number);
+    const PartKey to = ElementKey(list_, runs_[is_forward_ ? size_ - 1 : 0].end());
     return list_.records().Scan(from, to, is_forward_ ? ScanOrder::kForward : ScanOrder::kReverse,
                                 [this](const Record& record) -> Result<bool> {
                                   if (!IsNextKey(record.key)) return false;
@@ -79,7 +102,10 @@ class RunReader {
   const Collection& list_;
   const bool is_forward_;
   const ListVisitor& visit_;
-  Run unread_;
+  std::array<Run, 16> runs_;  // Each run shrinks as its elements are visited.
+  std::size_t size_ = 0;
+  std::size_t current_ = 0;
+  std::uint64_t unread_ = 0;
   bool wants_more_ = true;
 };
 
@@ -154,7 +180,8 @@ Status Visit(const Collection& list, ListRange range, ListEnd from, const ListVi
   ListRuns runs(copy);
   RETURN_IF_ERROR(runs.Load());
   RunReader reader(list, from, visit);
-  return runs.Visit(range, from, [&reader](Run run) { return reader.Read(run); });
+  RETURN_IF_ERROR(runs.Visit(range, from, [&reader](Run run) { return reader.Add(run); }));
+  return reader.Read();
 }
 
 Status Push(Collection& list, ListEnd end, ListElements elements) {

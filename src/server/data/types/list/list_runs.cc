@@ -54,6 +54,10 @@ Status ListRuns::CreateTree() {
 
 Result<ListRuns::Run> ListRuns::Seek(std::uint64_t index) {
   RETURN_IF_ERROR(tree_->SeekRank(index));
+  return CurrentRun();
+}
+
+Result<ListRuns::Run> ListRuns::CurrentRun() const {
   if (tree_->label().size() == sizeof(std::uint64_t)) {
     const Run run{ReadBigEndian(tree_->label()), tree_->count()};
     const std::uint64_t lowest = run.is_pushed() ? low_ : 0;
@@ -69,11 +73,13 @@ Status ListRuns::Change(Run old, Run run) {
 }
 
 Status ListRuns::Visit(ListRange range, ListEnd from, const Visitor& visit) {
+  if (tree_ && range.count > 0)
+    RETURN_IF_ERROR(tree_->SeekRank(from == ListEnd::kLeft ? range.first : range.end() - 1));
   while (range.count > 0) {
     Run run{low_, size()};
     std::uint64_t start = 0;
     if (tree_) {
-      ASSIGN_OR_RETURN(run, Seek(from == ListEnd::kLeft ? range.first : range.end() - 1));
+      ASSIGN_OR_RETURN(run, CurrentRun());
       start = tree_->rank();
     }
     const std::uint64_t first = std::max(start, range.first);
@@ -82,6 +88,12 @@ Status ListRuns::Visit(ListRange range, ListEnd from, const Visitor& visit) {
     if (!wants_more) break;
     if (from == ListEnd::kLeft) range.first += count;
     range.count -= count;
+    if (range.count == 0) break;
+    bool has_moved = false;
+    if (tree_) {
+      ASSIGN_OR_RETURN(has_moved, from == ListEnd::kLeft ? tree_->Next() : tree_->Previous());
+    }
+    if (!has_moved) return collection_.Damaged("its runs have too few elements");
   }
   return OkStatus();
 }

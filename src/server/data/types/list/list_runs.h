@@ -48,7 +48,8 @@ class ListRuns {
   Status Store();
 
   bool has_tree() const { return tree_.has_value(); }
-  // Visits the runs that make up `range`, clipped to it, starting at its end `from`.
+  // Visits the runs that make up `range`, clipped to it, starting at its end `from`. The visitor
+  // must not use this object.
   Status Visit(ListRange range, ListEnd from, const Visitor& visit);
   Result<std::uint64_t> NumberAt(std::uint64_t index);
 
@@ -67,6 +68,7 @@ class ListRuns {
   Status CreateTree();
   // Moves the tree's cursor to the run that holds `index`, and returns that run.
   Result<Run> Seek(std::uint64_t index);
+  Result<Run> CurrentRun() const;
   // Changes the run at the cursor from `old` to `run`.
   Status Change(Run old, Run run);
   // Deletes at least the part of `range` that lies in its first run. Returns the number of deleted

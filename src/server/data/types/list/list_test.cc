@@ -197,6 +197,18 @@ TEST(ListTest, ManyRunsKeepIndexingAndTrimmingCheap) {
   model.CompareAll();
 }
 
+TEST(ListTest, RunsWithSmallGapsShareTheirScans) {
+  ListModel model(1, {});
+  model.Push(kRight, NumberedElements(1000));
+  for (std::uint64_t index = 10; index <= 300; index += 10) model.Erase({index, 1});
+  model.Erase({500, 100});
+  for (const ListEnd from : {kLeft, kRight}) {
+    const std::uint64_t before = model.records.scans;
+    model.Compare({0, model.want.size()}, from);
+    EXPECT_EQ(model.records.scans - before, 3u) << "the large gap must not be scanned";
+  }
+}
+
 TEST(ListTest, RemovingManyScatteredElementsLeavesOneRun) {
   for (const ListEnd from : {kLeft, kRight}) {
     ListModel model(1, {});
