@@ -19,8 +19,12 @@ constexpr std::size_t kStringPieceBytes = 8u << 10;
 class PieceSender {
  public:
   PieceSender(Records& records, std::uint64_t begin, std::uint64_t end,
-              const String::Visitor& visit)
-      : records_(records), next_(begin), end_(end), visit_(visit) {}
+              const String::Visitor& visit, std::uint64_t bytes_per_unit)
+      : records_(records),
+        next_(begin),
+        end_(end),
+        visit_(visit),
+        bytes_per_unit_(bytes_per_unit) {}
 
   // Sends the zeros before `offset`, and then the part of `bytes` that is within the range.
   Result<bool> Send(std::uint64_t offset, std::string_view bytes) {
@@ -42,7 +46,7 @@ class PieceSender {
  private:
   Status SendPiece(std::string_view piece) {
     piece = piece.substr(0, end_ - next_);
-    RETURN_IF_ERROR(records_.Spend(piece.size()));
+    RETURN_IF_ERROR(records_.Spend(piece.size() / bytes_per_unit_));
     next_ = visit_(next_, piece) ? next_ + piece.size() : end_;
     return OkStatus();
   }
@@ -51,6 +55,7 @@ class PieceSender {
   std::uint64_t next_;
   const std::uint64_t end_;
   const String::Visitor& visit_;
+  const std::uint64_t bytes_per_unit_;
 };
 
 Status CheckStringMetadata(const Collection& chunks) {
@@ -102,9 +107,10 @@ Result<String> String::Open(Records& records, const Record& stored) {
   return string;
 }
 
-Status String::Visit(std::uint64_t begin, std::uint64_t end, const Visitor& visit) const {
+Status String::Visit(std::uint64_t begin, std::uint64_t end, const Visitor& visit,
+                     std::uint64_t bytes_per_unit) const {
   if (begin == end) return OkStatus();
-  PieceSender sender(*records_, begin, end, visit);
+  PieceSender sender(*records_, begin, end, visit, bytes_per_unit);
   if (chunks_) {
     RETURN_IF_ERROR(
         SendChunks(*chunks_, begin / kStringChunkBytes, (end - 1) / kStringChunkBytes + 1, sender));

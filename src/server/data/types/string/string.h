@@ -46,9 +46,10 @@ class String {
   std::uint64_t size() const { return chunks_ ? chunks_->metadata.count : plain_.size(); }
   bool is_chunked() const { return chunks_.has_value(); }
 
-  // Visits the bytes in [begin, end) in consecutive pieces, and counts them as work.
-  // REQUIRES: begin <= end <= size().
-  Status Visit(std::uint64_t begin, std::uint64_t end, const Visitor& visit) const;
+  // Visits the bytes in [begin, end) in consecutive pieces, and counts one unit of work for each
+  // `bytes_per_unit` of them. REQUIRES: begin <= end <= size().
+  Status Visit(std::uint64_t begin, std::uint64_t end, const Visitor& visit,
+               std::uint64_t bytes_per_unit = 1) const;
   // Returns the bytes in [begin, end), and counts them as work. The result points into `buffer` if
   // the string is in chunks, and into the stored record otherwise.
   // REQUIRES: begin <= end <= size().

@@ -184,17 +184,22 @@ IndexSpan SelectBits(const types::String& string, std::int64_t first, std::int64
   return {units.begin * unit, units.end * unit};
 }
 
+// Counting and finding bits takes a fraction of a nanosecond for each byte.
+constexpr std::uint64_t kScannedBytesPerUnit = 4;
+
 // Visits the pieces of the string that hold the bits in `span`. `visit` receives the position of a
 // piece's first bit, the piece, and the part of `span` within it, and returns whether to continue.
 template <typename Visitor>
 Status VisitBits(const types::String& string, IndexSpan span, Visitor visit) {
-  return string.Visit(span.begin / 8, (span.end + 7) / 8,
-                      [&](std::uint64_t offset, std::string_view bytes) {
-                        const std::size_t first = offset * 8;
-                        return visit(first, bytes,
-                                     IndexSpan{std::max(span.begin, first) - first,
-                                               std::min(span.end - first, bytes.size() * 8)});
-                      });
+  return string.Visit(
+      span.begin / 8, (span.end + 7) / 8,
+      [&](std::uint64_t offset, std::string_view bytes) {
+        const std::size_t first = offset * 8;
+        return visit(first, bytes,
+                     IndexSpan{std::max(span.begin, first) - first,
+                               std::min(span.end - first, bytes.size() * 8)});
+      },
+      kScannedBytesPerUnit);
 }
 
 std::int64_t CountOnesIn(std::string_view bytes, IndexSpan span) {
@@ -254,7 +259,7 @@ Status BitCount(Call& call) {
   if (AreCrossed(first, last)) return call.ReplyInteger(0);
   std::int64_t count = 0;
   const IndexSpan span = SelectBits(string, first, last, unit);
-  RETURN_IF_ERROR(call.Expect((span.end - span.begin) / 8));
+  RETURN_IF_ERROR(call.Expect((span.end - span.begin) / 8 / kScannedBytesPerUnit));
   RETURN_IF_ERROR(
       VisitBits(string, span, [&](std::size_t /*start*/, std::string_view bytes, IndexSpan part) {
         count += CountOnesIn(bytes, part);

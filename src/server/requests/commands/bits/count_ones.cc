@@ -12,22 +12,40 @@ namespace beachdb::service {
 namespace {
 
 #if defined(__x86_64__)
-// Counts whole vectors, and takes them off `bytes`. It looks each half of a byte up in a register
-// (W. Mula, N. Kurz and D. Lemire, "Faster population counts using AVX2 instructions", 2018).
+[[gnu::target("avx2")]] inline __m256i VectorAt(const char* bytes, std::size_t i) {
+  return _mm256_loadu_si256(reinterpret_cast<const __m256i*>(bytes) + i);
+}
+
+// Adds two bits to each bit of `sum`, and returns the carries.
+[[gnu::target("avx2")]] inline __m256i AddBits(__m256i& sum, __m256i a, __m256i b) {
+  const __m256i odd = a ^ b;
+  const __m256i carries = (a & b) | (odd & sum);
+  sum ^= odd;
+  return carries;
+}
+
+[[gnu::target("avx2")]] inline std::uint64_t OnesOf(__m256i bits) {
+  std::uint64_t count = 0;
+  for (int i = 0; i < 4; ++i) count += std::popcount(static_cast<std::uint64_t>(bits[i]));
+  return count;
+}
+
+// Counts whole groups of eight vectors with carry-save adders, and takes them off `bytes` (W. Mula,
+// N. Kurz and D. Lemire, "Faster population counts using AVX2 instructions", 2018).
 [[gnu::target("avx2")]] std::uint64_t TakeOnesOfVectors(std::string_view& bytes) {
-  const __m256i ones =
-      _mm256_broadcastsi128_si256(_mm_setr_epi8(0, 1, 1, 2, 1, 2, 2, 3, 1, 2, 2, 3, 2, 3, 3, 4));
-  const __m256i half = _mm256_set1_epi8(0x0f);
-  __m256i sums = _mm256_setzero_si256();
-  const std::size_t size = bytes.size() - bytes.size() % sizeof sums;
-  for (std::size_t at = 0; at < size; at += sizeof sums) {
-    const __m256i bits = _mm256_loadu_si256(reinterpret_cast<const __m256i*>(&bytes[at]));
-    const __m256i low = _mm256_shuffle_epi8(ones, bits & half);
-    const __m256i high = _mm256_shuffle_epi8(ones, _mm256_srli_epi16(bits, 4) & half);
-    sums += _mm256_sad_epu8(_mm256_add_epi8(low, high), _mm256_setzero_si256());
+  constexpr std::size_t kGroupBytes = 8 * sizeof(__m256i);
+  __m256i ones = {}, twos = {}, fours = {};
+  std::uint64_t eights = 0;
+  for (; bytes.size() >= kGroupBytes; bytes.remove_prefix(kGroupBytes)) {
+    __m256i carries[2];
+    for (std::size_t half = 0; half < 2; ++half) {
+      const char* const at = &bytes[half * kGroupBytes / 2];
+      const __m256i first = AddBits(ones, VectorAt(at, 0), VectorAt(at, 1));
+      carries[half] = AddBits(twos, first, AddBits(ones, VectorAt(at, 2), VectorAt(at, 3)));
+    }
+    eights += OnesOf(AddBits(fours, carries[0], carries[1]));
   }
-  bytes.remove_prefix(size);
-  return static_cast<std::uint64_t>(sums[0] + sums[1] + sums[2] + sums[3]);
+  return 8 * eights + 4 * OnesOf(fours) + 2 * OnesOf(twos) + OnesOf(ones);
 }
 #endif
 

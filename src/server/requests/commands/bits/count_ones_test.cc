@@ -12,8 +12,8 @@ namespace {
 
 TEST(CountOnesTest, EveryLengthAndAlignmentCountsEachBitOnce) {
   Random random(1);
-  std::string bytes(200, '\xff');
-  for (std::size_t i = 100; i < bytes.size(); ++i) bytes[i] = static_cast<char>(random.Next());
+  std::string bytes(900, '\xff');
+  for (std::size_t i = 300; i < bytes.size(); ++i) bytes[i] = static_cast<char>(random.Next());
   for (std::size_t begin = 0; begin < bytes.size(); ++begin) {
     std::uint64_t expected = 0;
     for (std::size_t end = begin; end < bytes.size(); ++end) {
