@@ -304,6 +304,12 @@ Status Call::RequireUnboundedPool() {
              : TryAgain("the command must run on another thread");
 }
 
+Status Call::RequireWorker() {
+  if (!evaluator_.on_event_loop()) return OkStatus();
+  evaluator_.needs_disk_ = true;
+  return TryAgain("the command must run on another thread");
+}
+
 Status Call::Grow(Charge& charge, std::size_t more) {
   charge.CountIn(evaluator_.command_memory_);
   if (charge.Grow(more).ok()) return OkStatus();

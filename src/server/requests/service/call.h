@@ -97,6 +97,9 @@ class Call {
   // returns an error that the handler must return, and the server then runs the command again in
   // that pool.
   Status RequireUnboundedPool();
+  // Works like RequireUnboundedPool for any worker pool. REQUIRES: the command has the flag
+  // kStartsOnEventLoop, and runs outside a turn.
+  Status RequireWorker();
   // Returns an empty string in which the handler can build a value of `bytes` bytes, and counts
   // those bytes against the limits on memory and work.
   //

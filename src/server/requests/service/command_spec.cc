@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "protocol/words.h"
+#include "service/command_docs.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
@@ -29,6 +30,7 @@ CommandTable::CommandTable(std::vector<CommandSpec> commands)
     : commands_(std::move(commands)), by_name_(std::bit_ceil(4 * commands_.size())) {
   for (CommandSpec& spec : commands_) {
     by_name_[SlotOf(spec.name)] = &spec;
+    spec.has_subcommands = !SubcommandsOf(spec).empty();
     spec.is_plain = IsBatchable(spec.route) && spec.timeout != Timeout::kBlockOption &&
                     (spec.is(Special::kNone) || spec.is(Special::kSet) || spec.is(Special::kPing));
   }

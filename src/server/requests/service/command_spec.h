@@ -106,6 +106,9 @@ enum CommandFlag : std::uint32_t {
   kRemoves = 1u << 17,
   kPushes = 1u << 18,   // The command adds elements to a list.
   kNoTouch = 1u << 19,  // The command does not count as a use of its keys (see key_uses.h).
+  // A command of Route::kScan first runs on the event loop, and calls Call::RequireWorker if it has
+  // no quick answer.
+  kStartsOnEventLoop = 1u << 20,
 };
 
 // Says where a blocking command has its timeout.
@@ -175,6 +178,7 @@ struct CommandSpec {
   const char* syntax = "";  // a copy of CommandDoc::syntax, for error messages
   // The table sets it for the reads and writes that the session need not treat specially.
   bool is_plain = false;
+  bool has_subcommands = false;  // The table sets it too.
 
   bool is(Special command) const { return special == command; }
   bool has(CommandFlag flag) const { return (flags & flag) != 0; }

@@ -217,6 +217,7 @@ Status DbSize(Call& call) {
   const std::shared_ptr<Db> db = shard.db.Current();
   if (const auto keys = shared.Unchanged(db, db->GetSnapshot().seqno(), call.now_ms()))
     return call.ReplyInteger(static_cast<std::int64_t>(*keys));
+  RETURN_IF_ERROR(call.RequireWorker());
   if (first_number == 0) first_number = shared.NextNumber();
   const std::uint64_t now = call.service.clock.MonotonicNanos();
   SharedKeyCount::Decision decision = shared.Decide(first_number, now);
@@ -267,7 +268,7 @@ std::span<const CommandRow> ScanCommands() {
         .arity = 1,
         .route = kScan,
         .run = DbSize,
-        .flags = kReadsAllKeys | kInMulti},
+        .flags = kReadsAllKeys | kInMulti | kStartsOnEventLoop},
        {.summary = "Counts the keys of the database.",
         .cost = "O(n) for n keys; calls share the work if they overlap, or if nothing has changed",
         .flags = kFastRead}},

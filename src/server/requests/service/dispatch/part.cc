@@ -43,6 +43,14 @@ bool NeedsCurrentUsers(const Service& service, const Pipeline& pipeline) {
       });
 }
 
+bool MayBeQuick(const Pipeline& pipeline) {
+  if (pipeline.route == Route::kSession) return true;
+  if (pipeline.evaluation.work_class != WorkClass::kShort) return false;
+  if (pipeline.route != Route::kScan) return pipeline.route == Route::kRead;
+  const CommandSpec* const spec = pipeline.commands()[pipeline.next].spec;
+  return spec != nullptr && spec->has(kStartsOnEventLoop);
+}
+
 }  // namespace
 
 Status AvailableFor(const Pipeline& pipeline, const Shard& shard) {
@@ -184,10 +192,8 @@ void Part::Run() {
   const std::unique_ptr<ClientTracking>& tracking = context_->session.tracking;
   if (tracking != nullptr && tracking->BeforeRun(pipeline)) context_->reads_tracked_keys = true;
   pipeline.timing = {loop.now, loop.now, loop.now, from_};
-  const bool is_quick =
-      pipeline.route == Route::kSession ||
-      (pipeline.route == Route::kRead && pipeline.evaluation.work_class == WorkClass::kShort);
-  if (is_quick && loop.is_reactor && target_ != Target::kObserver && RunHere()) return End();
+  if (MayBeQuick(pipeline) && loop.is_reactor && target_ != Target::kObserver && RunHere())
+    return End();
   if (!pipeline.evaluation.awaits_time()) return Submit();
   state_ = State::kAwaitsTime;
 }
@@ -214,7 +220,8 @@ bool Part::RunHere() {
     return true;
   }
   if (target_ != Target::kNode && pipeline.shard->has_stopped_reads()) return true;
-  if (pipeline.evaluation.work_class == WorkClass::kShort && !pipeline.evaluation.awaits_time())
+  if (pipeline.route != Route::kScan && pipeline.evaluation.work_class == WorkClass::kShort &&
+      !pipeline.evaluation.awaits_time())
     service.metrics.reads_from_device.Add();
   pipeline.timing.slowest_nanos = 0;
   return false;

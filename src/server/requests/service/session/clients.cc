@@ -12,10 +12,8 @@ namespace beachdb::service {
 
 void ClientActivity::NoteCommand(const CommandTable& table, const CommandSpec* spec,
                                  Arguments args) {
-  // Look up the subcommand only if the first argument is not a key. A command that starts with a
-  // key has no subcommands, so frequent commands such as GET and SET avoid the search.
   const SubcommandDoc* const subcommand =
-      spec != nullptr && spec->keys.first != 1 && args.size() > 1 ? FindSubcommand(*spec, args[1])
+      spec != nullptr && spec->has_subcommands && args.size() > 1 ? FindSubcommand(*spec, args[1])
                                                                   : nullptr;
   Update(subcommand_, subcommand == nullptr ? 0 : 1 + (subcommand - AllSubcommands().data()));
   Update(command_, spec == nullptr ? 0 : 1 + table.IndexOf(*spec));

@@ -26,8 +26,7 @@ namespace {
 
 // Makes the checks of a subcommand that its handler would make too late to abort the transaction.
 Status CheckQueuedSubcommand(const User& user, const CommandSpec& spec, Arguments args) {
-  // A command that starts with a key has no subcommands, so most commands avoid the search.
-  if (spec.keys.first == 1 || args.size() < 2 || SubcommandsOf(spec).empty()) return OkStatus();
+  if (!spec.has_subcommands || args.size() < 2) return OkStatus();
   ASSIGN_OR_RETURN(const SubcommandDoc* const doc, ResolveSubcommand(spec, args));
   return (doc->flags & kDocAdmin) != 0 ? CheckAdminSubcommand(user, spec, doc->name) : OkStatus();
 }
