@@ -195,7 +195,6 @@ bool Connection::FillPipeline() {
   }
   Consume(in_, parsed_);
   if (loop_.request.args.capacity() > Pipeline::kCommandsMax) loop_.request = {};
-  pipeline_->Account();
   return !pipeline_->done();
 }
 

@@ -185,7 +185,9 @@ void Reactor::ProcessInbox() {
     MutexLock lock(mu_);
     std::swap(taken_inbox_, inbox_);
   }
-  for (const service::PipelineRef& pipeline : taken_inbox_.pipelines) {
+  for (std::size_t i = 0; i < taken_inbox_.pipelines.size(); ++i) {
+    if (i + 1 < taken_inbox_.pipelines.size()) taken_inbox_.pipelines[i + 1]->Prefetch();
+    const service::PipelineRef& pipeline = taken_inbox_.pipelines[i];
     if (Connection* connection = Schedule(pipeline->connection);
         connection != nullptr && !pipeline->abandoned()) {
       connection->OnComplete(pipeline);

@@ -1,9 +1,11 @@
 #include "service/pipeline.h"
 
 #include <algorithm>
+#include <cstring>
 #include <iterator>
 #include <utility>
 
+#include "base/bytes.h"
 #include "protocol/words.h"
 #include "service/session/cursors.h"
 #include "service/write/watches.h"
@@ -20,6 +22,13 @@ void SetCapacity(std::vector<T>& vector, std::size_t capacity) {
   resized.reserve(capacity);
   std::move(vector.begin(), vector.end(), std::back_inserter(resized));
   vector.swap(resized);
+}
+
+// The processor itself detects that a longer buffer is read in order.
+void PrefetchStart(const void* begin, std::size_t size) {
+  constexpr std::size_t kLineBytes = 64, kBytesMax = 32 * kLineBytes;
+  for (std::size_t at = 0; at < std::min(size, kBytesMax); at += kLineBytes)
+    __builtin_prefetch(static_cast<const char*>(begin) + at);
 }
 
 }  // namespace
@@ -132,7 +141,15 @@ void Pipeline::Append(Command&& added, Arguments args, KeyForm form) {
   const KeyIndexes key_indexes = spec != nullptr ? spec->KeysOf(args) : KeyIndexes();
   command.first_key = static_cast<std::uint32_t>(key_indexes.first);
   char* end = bytes_.get() + bytes_size_;
-  const auto append = [&end](std::string_view bytes) { end += bytes.copy(end, bytes.size()); };
+  const auto append = [&end](std::string_view bytes) {
+    constexpr std::size_t kInlineCopyMax = 32;
+    if (bytes.size() <= kInlineCopyMax) {
+      CopyBytes(end, bytes);
+    } else {
+      std::memcpy(end, bytes.data(), bytes.size());
+    }
+    end += bytes.size();
+  };
   for (std::size_t i = 0, key = key_indexes.Front(); i < args.size(); ++i) {
     const char* const begin = end;
     if (i == key && i != 0) {
@@ -146,7 +163,7 @@ void Pipeline::Append(Command&& added, Arguments args, KeyForm form) {
   bytes_size_ = static_cast<std::size_t>(end - bytes_.get());
   // Commands on one key, such as those on the fields of a hash, share one lookup.
   if (const std::size_t own = command.first_lookup;
-      own > 0 && own + 1 == lookups_.size() && Lookup(own) == Lookup(own - 1)) {
+      own > 0 && own + 1 == lookups_.size() && EqualBytes(Lookup(own), Lookup(own - 1))) {
     lookups_.pop_back();
     --command.first_lookup;
   }
@@ -155,6 +172,16 @@ void Pipeline::Append(Command&& added, Arguments args, KeyForm form) {
 void Pipeline::AddAllOf(const Pipeline& other) {
   for (const Command& command : other.commands_)
     Append(Command(command), other.ArgsOf(command), KeyForm::kAsStored);
+}
+
+void Pipeline::Prefetch() const { PrefetchStart(this, sizeof *this); }
+
+void Pipeline::PrefetchBuffers() const {
+  PrefetchStart(commands_.data(), commands_.size() * sizeof(Command));
+  PrefetchStart(args_.data(), args_.size() * sizeof(std::string_view));
+  PrefetchStart(bytes_.get(), bytes_size_);
+  PrefetchStart(lookups_.data(), lookups_.size() * sizeof lookups_[0]);
+  PrefetchStart(replies.data(), 1);
 }
 
 void Pipeline::SetShard(std::shared_ptr<Shard> target) {

@@ -149,6 +149,10 @@ class Pipeline {
   void Clear();
   void Account();  // Reports the pipeline's current memory usage to the memory budget.
   Charge& charge() { return charge_; }
+  // A thread that takes many pipelines from another core calls these two functions ahead of their
+  // use, so that their cache misses overlap. The second one reads what the first has loaded.
+  void Prefetch() const;
+  void PrefetchBuffers() const;
 
   const std::vector<Command>& commands() const { return commands_; }
   Arguments ArgsOf(const Command& command) const {

@@ -368,6 +368,7 @@ bool Session::AdmitAny(const CommandSpec* spec, Status allowed, const protocol::
   } else {
     Add(*spec, request, pipeline);
   }
+  pipeline.Account();
   if (runs && !service_.monitors->empty() && !needs_preparation)
     ShowToMonitors(*spec, args, pipeline, index + 1);
   using enum Admission;

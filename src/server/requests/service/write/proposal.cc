@@ -65,7 +65,12 @@ bool Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nano
   std::deque<PipelineRef>& short_work = waiting.short_work();
   std::vector<std::size_t> planned;
   std::size_t commands = 0;
+  const auto prefetch = [&](std::size_t i, void (Pipeline::*load)() const) {
+    if (i < short_work.size()) (*short_work[i].*load)();
+  };
   while (planned.size() < short_work.size() && commands < kTurnCommandsMax) {
+    prefetch(planned.size() + 2, &Pipeline::Prefetch);
+    prefetch(planned.size() + 1, &Pipeline::PrefetchBuffers);
     commands += short_work[planned.size()]->commands().size();
     planned.push_back(evaluator.Plan(*short_work[planned.size()]));
   }
