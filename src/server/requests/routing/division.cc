@@ -13,6 +13,8 @@
 namespace beachdb::service {
 namespace {
 
+constexpr std::size_t kUsualCommands = 32;
+
 bool SendsScriptText(const CommandSpec* spec) {
   return spec != nullptr && spec->has(kScripting) &&
          (spec->name == "eval" || spec->name == "eval_ro");
@@ -36,6 +38,7 @@ bool FollowsAllEarlier(const Pipeline& pipeline, std::size_t index) {
 
 Division::Outcome Division::Divide(std::vector<Part>& parts) {
   const Pipeline& pipeline = *pipeline_;
+  assignments_.reserve(std::min(pipeline.commands().size() - pipeline.next, kUsualCommands));
   for (std::size_t i = pipeline.next; i < pipeline.commands().size(); i = pipeline.After(i)) {
     if (!held_.Has(i) && !Assign(i)) break;
     has_gap_ = has_gap_ || held_.Has(i);
@@ -228,8 +231,16 @@ void Division::CopyInto(std::vector<Part>& parts) {
     if (!is_first && pipeline_->SizeOf(index) >= Pipeline::kBytesMax) break;
     if (assignment.route != nullptr) route = assignment.route;
     auto copy = std::ranges::find(copies, route, &Copied::route);
-    if (copy == copies.end()) copy = copies.insert(copy, {route, NewPartOf(*pipeline_, context_)});
-    const Status copied = Copy(index, *copy->pipeline, copy->origins);
+    Status copied;
+    if (copy == copies.end()) {
+      copy = copies.insert(copy, {route, NewPartOf(*pipeline_, context_)});
+      // Space for all of a short pipeline costs less than growing the buffers step by step.
+      if (constexpr std::size_t kShortBytes = 4096; pipeline_->size() <= kShortBytes) {
+        copy->origins.reserve(assignments_.size());
+        copied = copy->pipeline->ReserveFor(*pipeline_);
+      }
+    }
+    if (copied.ok()) copied = Copy(index, *copy->pipeline, copy->origins);
     if (copied.ok()) continue;
     if (is_first) held_.Refuse(*pipeline_, index, copied.error());
     break;

@@ -130,8 +130,14 @@ class ShardRouter final : public Router {
 
   void SendHeldReplies() {
     while (held_.Has(run_->next())) {
-      std::string reply = held_.Take(run_->next());
-      run_->Answer(pipeline().After(run_->next()), reply);
+      std::size_t end = pipeline().After(run_->next());
+      std::string replies = held_.Take(run_->next());
+      // The run examines each answer, which costs more than a read. Short reads therefore share
+      // one.
+      for (; pipeline().route == Route::kRead && held_.Has(end) && replies.size() < Budget::kSmall;
+           end = pipeline().After(end))
+        replies += held_.Take(end);
+      run_->Answer(end, replies);
     }
   }
 
