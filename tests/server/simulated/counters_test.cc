@@ -50,7 +50,7 @@ SIM_TEST(CountersTest, AKeyCountsOnceEvenIfItsCommandHasToRunAgain) {
   const std::pair<std::string, Counts> rows[] = {
       {"MGET warm none cold", {{"keys_found", 2}, {"keys_missed", 1}}},
       {"EXISTS none warm large large large", {{"keys_found", 4}, {"keys_missed", 1}}},
-      {"MULTI\nGET none\nBITCOUNT large\nBITCOUNT large\nTYPE large\nEXEC",
+      {"MULTI\nGET none\nGETRANGE large 0 -1\nGETRANGE large 0 -1\nTYPE large\nEXEC",
        {{"keys_found", 3}, {"keys_missed", 1}}},
       {"GETSET warm 2\nSET warm 3 GET\nGETDEL none\nCOPY warm b",
        {{"keys_found", 3}, {"keys_missed", 1}}},

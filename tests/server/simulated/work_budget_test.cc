@@ -227,7 +227,7 @@ SIM_TEST(WorkBudgetTest, ATransactionBeyondTheLimitFailsAsAWhole) {
   settings.max_request_size = 4u << 20;
   Ask("SETRANGE big 3000000 x");
   std::string reads;
-  for (int i = 0; i < 30; ++i) reads += "BITCOUNT big\n";
+  for (int i = 0; i < 120; ++i) reads += "BITCOUNT big\n";
   RespClient client = Connect();
   EXPECT_THAT(client.Ask("MULTI\nINCR n\nSELECT 1\nSETRANGE big 3000000 x\nCLIENT SETNAME "
                          "gone\nCLIENT SETNAME too\nCONFIG SET idle-timeout 5m\n"
