@@ -33,7 +33,7 @@ std::string WithWord(const Error& error) {
 }
 
 constexpr std::size_t kNumberLineMax = 24;
-constexpr std::size_t kShortStringMax = 32;
+constexpr std::size_t kShortStringMax = 999;
 
 char* StoreLineEnd(char* at) {
   StoreFixed16(at, '\r' | '\n' << 8);
@@ -46,16 +46,21 @@ char* StoreNumberLine(char* at, char sign, std::int64_t number) {
   return StoreLineEnd(std::to_chars(at + 1, at + kNumberLineMax - 2, number).ptr);
 }
 
-// Writes the string in place. The space has a constant size, which a few stores fill. Filling a
-// variable size takes longer than writing the string.
+// Writes the size, and a very short string too, in place. The space has a constant size, which a
+// few stores fill. Filling a variable size takes longer than writing the string.
 void AppendShortString(std::string& out, std::string_view bytes) {
-  constexpr std::size_t kSpace = 48;
+  constexpr std::size_t kSpace = 48, kInPlaceMax = 32;
   const std::size_t size = bytes.size(), begin = out.size();
   char* const first = &out.append(kSpace, '$')[begin];
   char* at = first + 1;
-  if (size >= 10) *at++ = static_cast<char>('0' + size / 10);
+  if (size >= 100) *at++ = static_cast<char>('0' + size / 100);
+  if (size >= 10) *at++ = static_cast<char>('0' + size / 10 % 10);
   *at++ = static_cast<char>('0' + size % 10);
   at = StoreLineEnd(at);
+  if (size > kInPlaceMax) {
+    out.erase(begin + static_cast<std::size_t>(at - first)).append(bytes).append("\r\n", 2);
+    return;
+  }
   CopyBytes(at, bytes);
   out.erase(begin + static_cast<std::size_t>(StoreLineEnd(at + size) - first));
 }
