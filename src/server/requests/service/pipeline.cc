@@ -1,7 +1,6 @@
 #include "service/pipeline.h"
 
 #include <algorithm>
-#include <cstring>
 #include <iterator>
 #include <utility>
 
@@ -141,15 +140,7 @@ void Pipeline::Append(Command&& added, Arguments args, KeyForm form) {
   const KeyIndexes key_indexes = spec != nullptr ? spec->KeysOf(args) : KeyIndexes();
   command.first_key = static_cast<std::uint32_t>(key_indexes.first);
   char* end = bytes_.get() + bytes_size_;
-  const auto append = [&end](std::string_view bytes) {
-    constexpr std::size_t kInlineCopyMax = 32;
-    if (bytes.size() <= kInlineCopyMax) {
-      CopyBytes(end, bytes);
-    } else {
-      std::memcpy(end, bytes.data(), bytes.size());
-    }
-    end += bytes.size();
-  };
+  const auto append = [&end](std::string_view bytes) { end += bytes.copy(end, bytes.size()); };
   for (std::size_t i = 0, key = key_indexes.Front(); i < args.size(); ++i) {
     const char* const begin = end;
     if (i == key && i != 0) {
