@@ -131,8 +131,7 @@ Reply& Reply::Bytes(std::string_view bytes) {
     return *this;
   }
   Head('$', Tag::kBytes, bytes.size()).Raw(bytes);
-  if (!native()) out_.append("\r\n", 2);
-  return *this;
+  return native() ? *this : Raw("\r\n");
 }
 
 Reply& Reply::Text(std::string_view text) {
