@@ -48,7 +48,8 @@ bool MayBeQuick(const Pipeline& pipeline) {
   if (pipeline.evaluation.work_class != WorkClass::kShort) return false;
   if (pipeline.route != Route::kScan) return pipeline.route == Route::kRead;
   const CommandSpec* const spec = pipeline.commands()[pipeline.next].spec;
-  return spec != nullptr && spec->has(kStartsOnEventLoop);
+  // A later command of the pipeline would run on the event loop too.
+  return spec != nullptr && spec->has(kStartsOnEventLoop) && pipeline.commands().size() == 1;
 }
 
 }  // namespace
