@@ -11,16 +11,20 @@
 
 namespace beachdb {
 
-// Returns whether `a` and `b` are equal. Compares the last 8 bytes first, because adjacent keys
+// Returns whether `a` and `b` are equal. Compares the last bytes first, because adjacent keys
 // usually share a prefix.
 inline bool EqualBytes(std::string_view a, std::string_view b) {
   const std::size_t size = a.size();
   if (size != b.size()) return false;
-  if (size < 8) {
+  if (size < 4) {
     for (std::size_t i = 0; i < size; ++i) {
       if (a[i] != b[i]) return false;
     }
     return true;
+  }
+  if (size < 8) {
+    return LoadFixed32(a.data() + size - 4) == LoadFixed32(b.data() + size - 4) &&
+           LoadFixed32(a.data()) == LoadFixed32(b.data());
   }
   if (LoadFixed64(a.data() + size - 8) != LoadFixed64(b.data() + size - 8)) return false;
   for (std::size_t i = 0; i + 8 < size; i += 8) {
@@ -35,12 +39,17 @@ inline bool BytesLess(std::string_view a, std::string_view b) {
   return a_prefix != b_prefix ? a_prefix < b_prefix : a < b;
 }
 
-// Copies `from` to `to` in 8-byte words. The last word may overlap the previous one.
+// Copies `from` to `to` in words. The last word may overlap the previous one.
 // REQUIRES: `to` and `from` do not overlap.
 inline void CopyBytes(char* to, std::string_view from) {
   const std::size_t size = from.size();
-  if (size < 8) {
+  if (size < 4) {
     for (std::size_t i = 0; i < size; ++i) to[i] = from[i];
+    return;
+  }
+  if (size < 8) {
+    std::memcpy(to, from.data(), 4);
+    std::memcpy(to + size - 4, from.data() + size - 4, 4);
     return;
   }
   for (std::size_t i = 0; i + 8 < size; i += 8) std::memcpy(to + i, from.data() + i, 8);
