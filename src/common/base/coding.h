@@ -52,6 +52,14 @@ inline int VarintLength(std::uint64_t v) { return v < 0x80 ? 1 : (std::bit_width
 
 void PutVarint32(std::string& out, std::uint32_t v);
 void PutVarint64(std::string& out, std::uint64_t v);
+// Works like PutVarint64 for each number, but grows the string only once.
+template <typename... Numbers>
+void PutVarints(std::string& out, Numbers... numbers) {
+  char bytes[10 * sizeof...(numbers)];
+  char* end = bytes;
+  ((end = StoreVarint64(end, static_cast<std::uint64_t>(numbers))), ...);
+  out.append(bytes, static_cast<std::size_t>(end - bytes));
+}
 // Appends the length of `bytes` as a 32-bit varint, followed by the bytes.
 void PutLengthPrefixed(std::string& out, std::string_view bytes);
 

@@ -86,6 +86,15 @@ TEST(CodingTest, EveryVarintComesBackInItsShortestForm) {
   }
 }
 
+TEST(CodingTest, SeveralVarintsAreAppendedAsIfOneByOne) {
+  for (const std::uint64_t number : InterestingNumbers()) {
+    std::string together = "before", one_by_one = "before";
+    PutVarints(together, number, ~number, number);
+    for (const std::uint64_t each : {number, ~number, number}) PutVarint64(one_by_one, each);
+    EXPECT_EQ(together, one_by_one) << number;
+  }
+}
+
 TEST(CodingTest, MalformedVarintsAreRefusedAndNothingConsumed) {
   const struct {
     const char* damage;

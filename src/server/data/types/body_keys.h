@@ -60,15 +60,19 @@ inline std::uint64_t ReadBigEndian(std::string_view bytes) {
 class PartKey : public SmallBytes<96> {
  public:
   PartKey(std::uint64_t id, Part part) {
-    Append(kBodyPrefix);
-    AppendNumber(id).Append(static_cast<char>(part));
+    char* const prefix = Extend(kPartPrefixSize);
+    StoreFixed64(prefix + kBodyPrefix.copy(prefix, kBodyPrefix.size()), __builtin_bswap64(id));
+    prefix[kPartPrefixSize - 1] = static_cast<char>(part);
   }
   PartKey(std::uint64_t id, Part part, std::string_view rest) : PartKey(id, part) { Append(rest); }
 
+  // REQUIRES for both functions: the key has at most 80 bytes, so it holds no name yet.
   PartKey& AppendNumber(std::uint64_t number) {
-    char bytes[sizeof number];
-    StoreFixed64(bytes, __builtin_bswap64(number));
-    Append({bytes, sizeof bytes});
+    StoreFixed64(Extend(sizeof number), __builtin_bswap64(number));
+    return *this;
+  }
+  PartKey& AppendVarint(std::uint32_t number) {
+    StoreVarint32(Extend(static_cast<std::size_t>(VarintLength(number))), number);
     return *this;
   }
 };

@@ -72,18 +72,11 @@ Result<MemberKeyParts> SplitMemberKey(const Collection& collection, std::string_
   return MemberKeyParts{ReadBigEndian(rest), rest.substr(sizeof(std::uint64_t))};
 }
 
-// Returns the start of the keys of a generation, which only a set has.
-PartKey KeyOfGeneration(const Collection& collection, std::uint32_t generation) {
-  PartKey key(collection.metadata.id, Part::kMembers);
-  char varint[5];
-  if (collection.metadata.type == Type::kSet)
-    key.Append({varint, StoreVarint32(varint, generation)});
-  return key;
-}
-
+// Only the keys of a set have a generation.
 PartKey KeyOfHash(const Collection& collection, std::uint32_t generation, std::uint64_t hash,
                   std::string_view name = {}) {
-  PartKey key = KeyOfGeneration(collection, generation);
+  PartKey key(collection.metadata.id, Part::kMembers);
+  if (collection.metadata.type == Type::kSet) key.AppendVarint(generation);
   key.AppendNumber(hash).Append(name);
   return key;
 }
@@ -237,15 +230,14 @@ Result<bool> GetMember(const Collection& collection, std::string_view name, std:
 }
 
 void PrefetchMembers(const Collection& collection, std::span<const std::string_view> names) {
-  constexpr std::size_t kKeyStartBytes = 64;
-  char starts[Records::kPrefetchMax][kKeyStartBytes];
+  // The hash nearly always decides the place of a key, so the name is left out.
+  constexpr std::size_t kStartSizeMax = kPartPrefixSize + 5 + sizeof(std::uint64_t);
+  char starts[Records::kPrefetchMax][kStartSizeMax];
   std::array<std::string_view, Records::kPrefetchMax> views;
   for (std::size_t i = 0; i < names.size(); ++i) {
-    const PartKey key = JoinMemberKey(collection, HashOfMember(collection, names[i]),
-                                      names[i].substr(0, kKeyStartBytes));
-    views[i] = std::string_view(key).substr(0, kKeyStartBytes);
-    CopyBytes(starts[i], views[i]);
-    views[i] = {starts[i], views[i].size()};
+    const PartKey start = JoinMemberKey(collection, HashOfMember(collection, names[i]), {});
+    CopyBytes(starts[i], start);
+    views[i] = {starts[i], start.size()};
   }
   collection.records().Prefetch({views.data(), names.size()});
 }

@@ -74,7 +74,8 @@ class Records {
     });
   }
 
-  // Hints that Get will soon look up the records whose keys start like these keys of one body.
+  // Hints that Get will soon look up, in this order, the records whose keys start like these keys
+  // of one part of a body.
   static constexpr std::size_t kPrefetchMax = 16;
   virtual void Prefetch(std::span<const std::string_view> /*keys*/) {}
 

@@ -36,6 +36,13 @@ class SmallBytes {
     return {size_ > kInlineSize ? large_.data() : inline_, size_};
   }
 
+ protected:
+  // Adds `count` bytes, which the caller must write. REQUIRES: size() + count <= kInlineSize.
+  char* Extend(std::size_t count) {
+    size_ += count;
+    return inline_ + size_ - count;
+  }
+
  private:
   std::size_t size_ = 0;
   std::string large_;

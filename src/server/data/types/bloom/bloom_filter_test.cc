@@ -225,7 +225,7 @@ TEST_F(BloomFilterTest, TheCheckerFindsAWrongSizeAndBitsOutsideABlock) {
   Collection longer = Key("grown");
   ++longer.metadata.count;
   EXPECT_THAT(CheckCollection(longer).error().message(), HasSubstr("does not match"));
-  records.all[StringChunkKey(Key("grown"), 0)].value = std::string(500, 'x');
+  records.all[std::string(StringChunkKey(Key("grown"), 0))].value = std::string(500, 'x');
   EXPECT_THAT(CheckCollection(Key("grown")).error().message(), HasSubstr("longer than its block"));
 }
 

@@ -128,9 +128,7 @@ std::vector<CountNode::Child> CountNode::Children() const {
   return children;
 }
 
-void CountNode::EncodeCounts(std::string& out) const {
-  constexpr std::size_t kMaxVarintSize = 10;
-  char buffer[kMaxChildren * kMaxVarintSize];
+std::string_view CountNode::EncodeCounts(CountsBuffer& buffer) const {
   char* end = StoreVarint64(buffer, omitted_);
   const std::span counts = std::span(counts_).first(size_);
   for (const std::span stored : {counts.first(omitted_), counts.subspan(omitted_ + 1)}) {
@@ -141,7 +139,7 @@ void CountNode::EncodeCounts(std::string& out) const {
       for (const std::uint64_t count : stored) end = StoreVarint64(end, count);
     }
   }
-  out.append(buffer, static_cast<std::size_t>(end - buffer));
+  return {buffer, end};
 }
 
 bool CountNode::SetCount(std::size_t i, std::uint64_t count) {
@@ -223,13 +221,10 @@ Result<CountTree> CountTree::Open(Collection& collection, std::string_view root,
 void CountTree::EncodeRoot(std::string& out) const {
   if (empty()) return;
   const CountNode& root = *path_.front().node;
-  std::string counts;
-  root.EncodeCounts(counts);
-  PutVarint64(out, HeightAt(0));
-  PutVarint64(out, last_node_id_);
-  PutVarint64(out, total());
-  PutLengthPrefixed(out, counts);
-  out += root.encoded_labels();
+  CountNode::CountsBuffer buffer;
+  const std::string_view counts = root.EncodeCounts(buffer);
+  PutVarints(out, HeightAt(0), last_node_id_, total(), counts.size());
+  out.append(counts).append(root.encoded_labels());
 }
 
 PartKey CountTree::NodeKey(std::uint64_t id, NodeRecord record) const {
@@ -318,9 +313,8 @@ std::optional<std::string_view> CountTree::NextLabel() const {
 }
 
 Status CountTree::WriteCounts(std::uint64_t id, const CountNode& node) {
-  counts_.clear();
-  node.EncodeCounts(counts_);
-  return collection_->Put(NodeKey(id, NodeRecord::kCounts), counts_);
+  CountNode::CountsBuffer buffer;
+  return collection_->Put(NodeKey(id, NodeRecord::kCounts), node.EncodeCounts(buffer));
 }
 
 Status CountTree::WriteNode(std::uint64_t id, const CountNode& node) {

@@ -59,7 +59,8 @@ class CountNode {
   std::vector<Child> Children() const;
 
   const std::string& encoded_labels() const { return labels_; }
-  void EncodeCounts(std::string& out) const;
+  using CountsBuffer = char[kMaxChildren * 10];  // A varint has at most ten bytes.
+  std::string_view EncodeCounts(CountsBuffer& buffer) const;
 
   std::size_t size() const { return size_; }
   std::uint64_t total() const { return total_; }
@@ -245,7 +246,6 @@ class CountTree {
   std::uint64_t rank_ = 0;
   std::vector<Step> path_;  // It starts with the root, and has one step for each level.
   NodeCache left_nodes_;
-  std::string counts_;  // a buffer for WriteCounts
 };
 
 }  // namespace beachdb::types

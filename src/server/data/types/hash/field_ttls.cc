@@ -17,10 +17,9 @@ std::string TtlKeyByName(const Collection& collection, std::string_view name) {
 }
 
 // The bytes after the prefix of the part are also the value of the record under TtlKeyByName.
-std::string TtlKeyByTime(const Collection& collection, FieldTtl ttl) {
-  std::string key = collection.KeyOf(Part::kScores);
-  AppendBigEndian(key, ttl.expires_at_ms);
-  AppendBigEndian(key, ttl.number);
+PartKey TtlKeyByTime(const Collection& collection, FieldTtl ttl) {
+  PartKey key(collection.metadata.id, Part::kScores);
+  key.AppendNumber(ttl.expires_at_ms).AppendNumber(ttl.number);
   return key;
 }
 
@@ -159,7 +158,7 @@ Status FieldTtls::Replace(Collection& collection, std::string_view name, FieldTt
   }
   const std::string by_name = TtlKeyByName(collection, name);
   if (expires_at_ms == 0) return collection.records().Delete(by_name);
-  const std::string by_time = TtlKeyByTime(collection, {expires_at_ms, ++summary_.last_number});
+  const PartKey by_time = TtlKeyByTime(collection, {expires_at_ms, ++summary_.last_number});
   RETURN_IF_ERROR(collection.Put(by_name, std::string_view(by_time).substr(kPartPrefixSize)));
   RETURN_IF_ERROR(collection.Put(by_time, name));
   return CountIn(expires_at_ms);

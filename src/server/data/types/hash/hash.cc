@@ -15,10 +15,13 @@ constexpr std::uint64_t kChosenFieldWork = 64;
 }  // namespace
 
 Result<Hash> Hash::Open(Collection collection, FieldClock clock) {
-  Hash hash(std::move(collection), std::move(clock));
-  if (hash.collection().metadata.has(kFieldTtls))
-    RETURN_IF_ERROR(hash.ttls_.Open(hash.collection()));
-  if (hash.ttls().is_held || hash.clock_.hold == TtlHold::kHold) hash.clock_.now_ms = 0;
+  // With a single variable to return, the hash is not moved again.
+  Result<Hash> hash = Hash(std::move(collection), std::move(clock));
+  const Status opened = hash->collection().metadata.has(kFieldTtls)
+                            ? hash->ttls_.Open(hash->collection())
+                            : OkStatus();
+  if (hash->ttls().is_held || hash->clock_.hold == TtlHold::kHold) hash->clock_.now_ms = 0;
+  if (!opened.ok()) hash = opened.error();
   return hash;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/try.h"
 #include "types/list/list_body.h"
 #include "types/list/packed_list.h"
@@ -40,7 +41,7 @@ Result<std::string> List::Get(std::uint64_t index) const {
 Result<std::optional<std::uint64_t>> List::Find(std::string_view element) const {
   std::uint64_t index = 0;
   RETURN_IF_ERROR(Visit([&](std::string_view candidate) -> Result<bool> {
-    if (candidate == element) return false;
+    if (EqualBytes(candidate, element)) return false;
     ++index;
     return true;
   }));
@@ -103,7 +104,7 @@ Result<std::uint64_t> List::Remove(std::string_view element, std::uint64_t limit
   RETURN_IF_ERROR(Visit({0, size()}, from, [&](std::string_view candidate) -> Result<bool> {
     const std::uint64_t index = visited++;
     visited_bytes += candidate.size();
-    if (candidate != element) return true;
+    if (!EqualBytes(candidate, element)) return true;
     if (matches.empty() || matches.back().end() != index) {
       RETURN_IF_ERROR(collection_.records().Hold(2 * sizeof(ListRange)));
       matches.push_back({index, 0});

@@ -52,7 +52,7 @@ bool PendingQueue::Decode(std::string_view& in) {
 }
 
 std::string PendingQueue::PrefixOf(const StreamGroup& group, const Lane& lane) {
-  return group.DataKey(group.number_) + lane.letter;
+  return std::string(group.DataKey(group.number_)) + lane.letter;
 }
 
 Status PendingQueue::Add(const StreamGroup& group, PendingEntry& entry) {

@@ -8,11 +8,9 @@
 namespace beachdb::types {
 
 void PendingSummary::Encode(std::string& out) const {
-  PutVarint64(out, count);
-  if (count == 0) return;
-  PutStreamId(out, bounds.from);
-  PutStreamId(out, bounds.to);
-  PutVarint64(out, 2 * removals + (lowest_is_pending ? 1 : 0));
+  if (count == 0) return PutVarint64(out, 0);
+  PutVarints(out, count, bounds.from.ms, bounds.from.sequence, bounds.to.ms, bounds.to.sequence,
+             2 * removals + (lowest_is_pending ? 1 : 0));
 }
 
 bool PendingSummary::Decode(std::string_view& in) {

@@ -101,13 +101,10 @@ Status Stream::Save() {
   if (index_ && size() < limits_.indexed_entries_min / 4) RETURN_IF_ERROR(DropIndex());
   std::string& out = collection_.metadata.payload;
   out.clear();
-  PutStreamId(out, counters_.last_id);
-  PutStreamId(out, counters_.max_deleted_id);
-  PutVarint64(out, counters_.entries_added);
-  PutStreamId(out, first_id_);
-  PutStreamId(out, trim_hint_);
-  PutVarint64(out, group_count_);
-  PutVarint64(out, last_group_number_);
+  const auto& [last, deleted, added] = counters_;
+  PutVarints(out, last.ms, last.sequence, deleted.ms, deleted.sequence, added, first_id_.ms,
+             first_id_.sequence, trim_hint_.ms, trim_hint_.sequence, group_count_,
+             last_group_number_);
   collection_.metadata.Set(kReliableQueues, producers_ || queues_.groups > 0);
   if (collection_.metadata.has(kReliableQueues)) EncodeReliableQueues(out);
   const bool is_extended = index_ || groups_to_clean_ > 0;

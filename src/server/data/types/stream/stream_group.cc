@@ -16,11 +16,11 @@ constexpr char kGroupData = 'd', kGroupNames = 'n';
 constexpr std::uint64_t kHasQueueState = std::uint64_t{1} << 63;
 // The record of a group with a queue starts with this byte. No group has the number 0.
 constexpr char kGroupHasQueue = 0;
+constexpr std::size_t kUsualRecordSize = 63;  // of a group or a consumer
 
-std::string GroupKey(const Collection& collection, std::string_view name) {
-  std::string key = collection.KeyOf(Part::kGroups);
-  key += kGroupNames;
-  key += name;
+PartKey GroupKey(const Collection& collection, std::string_view name) {
+  PartKey key(collection.metadata.id, Part::kGroups);
+  key.Append(kGroupNames).Append(name);
   return key;
 }
 
@@ -30,8 +30,8 @@ std::string AfterSection(std::string prefix) {
   return prefix;
 }
 
-void PutOptionalNumber(std::string& out, std::optional<std::uint64_t> number) {
-  PutVarint64(out, number ? *number + 1 : 0);
+std::uint64_t StoredNumberOf(std::optional<std::uint64_t> number) {
+  return number ? *number + 1 : 0;
 }
 
 bool GetOptionalNumber(std::string_view& in, std::optional<std::uint64_t>& number) {
@@ -43,9 +43,8 @@ bool GetOptionalNumber(std::string_view& in, std::optional<std::uint64_t>& numbe
 
 std::string EncodeConsumer(const StreamConsumer& consumer) {
   std::string out;
-  PutVarint64(out, consumer.number);
-  PutVarint64(out, consumer.seen_at_ms);
-  PutOptionalNumber(out, consumer.active_at_ms);
+  out.reserve(kUsualRecordSize);
+  PutVarints(out, consumer.number, consumer.seen_at_ms, StoredNumberOf(consumer.active_at_ms));
   consumer.pending.Encode(out);
   return out;
 }
@@ -77,16 +76,14 @@ std::optional<std::uint64_t> EntriesAddedUpTo(const Stream& stream, StreamId id)
 
 std::string StreamGroup::Encode() const {
   std::string out;
+  out.reserve(kUsualRecordSize);
   if (queue_) {
     out += kGroupHasQueue;
     released_.pending.Encode(out);
     queue_->Encode(out);
   }
-  PutVarint64(out, number_);
-  PutStreamId(out, last_delivered);
-  PutOptionalNumber(out, entries_read);
-  PutVarint64(out, consumer_count_);
-  PutVarint64(out, last_consumer_number_);
+  PutVarints(out, number_, last_delivered.ms, last_delivered.sequence, StoredNumberOf(entries_read),
+             consumer_count_, last_consumer_number_);
   pending_.Encode(out);
   if (!abandoned_) return out;
   PutStreamId(out, abandoned_->ids.from);
@@ -117,15 +114,35 @@ Status StreamGroup::Decode(std::string_view value) {
   return OkStatus();
 }
 
-std::string StreamGroup::DataKey(std::uint64_t group_number) const {
-  std::string key = collection().KeyOf(Part::kGroups);
-  key += kGroupData;
-  AppendBigEndian(key, group_number);
+PartKey StreamGroup::DataKey(std::uint64_t group_number) const {
+  PartKey key(collection().metadata.id, Part::kGroups);
+  key.Append(kGroupData);
+  key.AppendNumber(group_number);
   return key;
 }
 
-std::string StreamGroup::KeyOf(Section section) const {
-  return DataKey(number_) + static_cast<char>(section);
+PartKey StreamGroup::KeyOf(Section section, std::string_view rest) const {
+  PartKey key = DataKey(number_);
+  key.Append(static_cast<char>(section)).Append(rest);
+  return key;
+}
+
+PartKey StreamGroup::PendingKey(StreamId id) const {
+  PartKey key = KeyOf(Section::kPending);
+  AppendStreamId(key, id);
+  return key;
+}
+
+PartKey StreamGroup::ConsumerPrefix(std::uint64_t consumer_number) const {
+  PartKey prefix = KeyOf(Section::kByConsumer);
+  prefix.AppendNumber(consumer_number);
+  return prefix;
+}
+
+PartKey StreamGroup::KeyByConsumer(std::uint64_t consumer_number, StreamId id) const {
+  PartKey key = ConsumerPrefix(consumer_number);
+  AppendStreamId(key, id);
+  return key;
 }
 
 Result<std::optional<StreamGroup>> StreamGroup::Find(Stream& stream, std::string_view name) {
@@ -150,7 +167,7 @@ Result<StreamGroup> StreamGroup::Create(Stream& stream, std::string_view name) {
 
 Status StreamGroup::VisitAll(Stream& stream, const Visitor& visit, std::string_view from) {
   if (stream.group_count_ == 0) return OkStatus();
-  const std::string prefix = GroupKey(stream.collection_, "");
+  const std::string prefix(GroupKey(stream.collection_, ""));
   return stream.collection_.records().Scan(
       std::string(prefix).append(from), AfterSection(prefix), ScanOrder::kForward,
       [&](const Record& record) -> Result<bool> {
@@ -183,7 +200,7 @@ Result<std::optional<StreamGroup::OpenConsumer>> StreamGroup::ReadConsumer(
   std::optional<OpenConsumer> found;
   Records& records = collection().records();
   std::string value;
-  ASSIGN_OR_RETURN(const bool exists, records.Get(KeyOf(Section::kConsumers).append(name), value));
+  ASSIGN_OR_RETURN(const bool exists, records.Get(KeyOf(Section::kConsumers, name), value));
   if (!exists) return found;
   RETURN_IF_ERROR(records.Hold(sizeof(OpenConsumer) + 2 * name.size() + value.size()));
   ASSIGN_OR_RETURN(StreamConsumer consumer, DecodeConsumer(collection(), name, value));
@@ -211,7 +228,7 @@ Result<StreamConsumer*> StreamGroup::FindOrAddConsumer(std::string_view name,
 
 Status StreamGroup::RemoveConsumer(StreamConsumer& consumer) {
   RETURN_IF_ERROR(RemovePendingOf(consumer));
-  RETURN_IF_ERROR(collection().records().Delete(KeyOf(Section::kConsumers) + consumer.name));
+  RETURN_IF_ERROR(collection().records().Delete(KeyOf(Section::kConsumers, consumer.name)));
   consumer_numbers_.erase(consumer.name);
   open_consumers_.erase(open_consumers_.find(consumer.name));
   --consumer_count_;
@@ -221,7 +238,7 @@ Status StreamGroup::RemoveConsumer(StreamConsumer& consumer) {
 
 Status StreamGroup::VisitConsumers(const ConsumerVisitor& visit, std::string_view from) const {
   if (consumer_count_ == 0) return OkStatus();
-  const std::string prefix = KeyOf(Section::kConsumers);
+  const std::string prefix(KeyOf(Section::kConsumers));
   return collection().records().Scan(
       std::string(prefix).append(from), AfterSection(prefix), ScanOrder::kForward,
       [&](const Record& record) -> Result<bool> {
@@ -232,7 +249,7 @@ Status StreamGroup::VisitConsumers(const ConsumerVisitor& visit, std::string_vie
       });
 }
 
-Status StreamGroup::PutIfChanged(const std::string& key, std::string value, std::string& stored) {
+Status StreamGroup::PutIfChanged(std::string_view key, std::string value, std::string& stored) {
   if (value == stored) return OkStatus();
   stored = std::move(value);
   has_written_ = true;
@@ -243,8 +260,8 @@ Status StreamGroup::Save() {
   for (auto& [name, open] : open_consumers_) {
     if (open.consumer.pending.has_stale_lower_bound())
       RETURN_IF_ERROR(RaiseLowerBound(open.consumer));
-    RETURN_IF_ERROR(PutIfChanged(KeyOf(Section::kConsumers) + name, EncodeConsumer(open.consumer),
-                                 open.stored));
+    RETURN_IF_ERROR(
+        PutIfChanged(KeyOf(Section::kConsumers, name), EncodeConsumer(open.consumer), open.stored));
   }
   if (pending_.has_stale_lower_bound()) RETURN_IF_ERROR(RaiseLowerBound());
   if (released_.pending.has_stale_lower_bound()) RETURN_IF_ERROR(RaiseLowerBound(released_));
@@ -271,7 +288,7 @@ Status StreamGroup::Destroy() {
 
 // Moves the consumer's lower bound to its lowest pending entry.
 Status StreamGroup::RaiseLowerBound(StreamConsumer& consumer) const {
-  return consumer.pending.RaiseLowerBound(collection(), ConsumerPrefix(consumer.number));
+  return consumer.pending.RaiseLowerBound(collection(), PendingRecordsOf(consumer).prefix);
 }
 
 // Moves the group's lower bound to its lowest pending entry.
@@ -282,14 +299,9 @@ Status StreamGroup::RaiseLowerBound() {
   });
 }
 
-std::string StreamGroup::ConsumerPrefix(std::uint64_t consumer_number) const {
-  std::string prefix = KeyOf(Section::kByConsumer);
-  AppendBigEndian(prefix, consumer_number);
-  return prefix;
-}
-
 IdRecords StreamGroup::PendingRecordsOf(const StreamConsumer& consumer) const {
-  return {ConsumerPrefix(consumer.number), consumer.pending.count, consumer.pending.bounds};
+  return {std::string(ConsumerPrefix(consumer.number)), consumer.pending.count,
+          consumer.pending.bounds};
 }
 
 Result<PendingEntry> StreamGroup::DecodePending(StreamId id, std::string_view value) const {
@@ -311,8 +323,8 @@ Result<PendingEntry> StreamGroup::DecodePending(StreamId id, std::string_view va
 Status StreamGroup::VisitPending(StreamRange range, ScanOrder order,
                                  const PendingVisitor& visit) const {
   if (abandoned_) return VisitPendingAmongAbandoned(range, order, visit);
-  return ScanIds(collection(), {KeyOf(Section::kPending), pending_.count, pending_.bounds}, range,
-                 order, [&](StreamId id, std::string_view value) -> Result<bool> {
+  return ScanIds(collection(), {PendingPrefix(), pending_.count, pending_.bounds}, range, order,
+                 [&](StreamId id, std::string_view value) -> Result<bool> {
                    ASSIGN_OR_RETURN(const PendingEntry entry, DecodePending(id, value));
                    return visit(entry);
                  });
@@ -322,8 +334,7 @@ Result<std::optional<PendingEntry>> StreamGroup::FindPending(StreamId id) const 
   std::optional<PendingEntry> found;
   if (pending_.count == 0 || id < pending_.bounds.from || id > pending_.bounds.to) return found;
   std::string value;
-  ASSIGN_OR_RETURN(const bool exists,
-                   collection().records().Get(WithStreamId(KeyOf(Section::kPending), id), value));
+  ASSIGN_OR_RETURN(const bool exists, collection().records().Get(PendingKey(id), value));
   if (!exists) return found;
   ASSIGN_OR_RETURN(found, DecodePending(id, value));
   ASSIGN_OR_RETURN(const bool is_abandoned, IsAbandoned(*found));
@@ -391,7 +402,7 @@ Status StreamGroup::TakeFromConsumer(const PendingEntry& entry) {
   ASSIGN_OR_RETURN(StreamConsumer* const owner, OwnerOf(entry));
   if (owner == nullptr) return collection().Damaged("the consumer of a pending entry is missing");
   RETURN_IF_ERROR(owner->pending.NoteRemoved(collection(), entry.id));
-  return collection().records().Delete(WithStreamId(PendingRecordsOf(*owner).prefix, entry.id));
+  return collection().records().Delete(KeyByConsumer(owner->number, entry.id));
 }
 
 Status StreamGroup::PutPending(const PendingEntry& entry) {
@@ -402,7 +413,7 @@ Status StreamGroup::PutPending(const PendingEntry& entry) {
   if (queue_state != 0) PutVarint64(value, queue_state);
   value += entry.consumer;
   has_written_ = true;
-  return collection().Put(WithStreamId(KeyOf(Section::kPending), entry.id), value);
+  return collection().Put(PendingKey(entry.id), value);
 }
 
 Status StreamGroup::Assign(PendingEntry entry) {
@@ -414,7 +425,7 @@ Status StreamGroup::Assign(PendingEntry entry) {
   if (!former || former->consumer != entry.consumer || former->is_released != entry.is_released) {
     if (former) RETURN_IF_ERROR(TakeFromConsumer(*former));
     owner->pending.NoteAdded(entry.id);
-    RETURN_IF_ERROR(collection().Put(WithStreamId(PendingRecordsOf(*owner).prefix, entry.id), ""));
+    RETURN_IF_ERROR(collection().Put(KeyByConsumer(owner->number, entry.id), ""));
   }
   if (queue_) {
     if (former) RETURN_IF_ERROR(queue_->Remove(*this, *former));
@@ -436,7 +447,7 @@ Result<bool> StreamGroup::Acknowledge(StreamId id) {
   RETURN_IF_ERROR(TakeFromConsumer(*entry));
   RETURN_IF_ERROR(pending_.NoteRemoved(collection(), id));
   if (queue_) RETURN_IF_ERROR(queue_->Remove(*this, *entry));
-  RETURN_IF_ERROR(collection().records().Delete(WithStreamId(KeyOf(Section::kPending), id)));
+  RETURN_IF_ERROR(collection().records().Delete(PendingKey(id)));
   has_written_ = true;
   return true;
 }

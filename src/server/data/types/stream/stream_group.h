@@ -140,9 +140,12 @@ class StreamGroup {
   const StreamLimits& limits() const { return stream_->limits_; }
   std::string Encode() const;
   Status Decode(std::string_view value);
-  std::string DataKey(std::uint64_t group_number) const;
-  std::string KeyOf(Section section) const;
-  std::string ConsumerPrefix(std::uint64_t consumer_number) const;
+  PartKey DataKey(std::uint64_t group_number) const;
+  PartKey KeyOf(Section section, std::string_view rest = {}) const;
+  std::string PendingPrefix() const { return std::string(KeyOf(Section::kPending)); }
+  PartKey PendingKey(StreamId id) const;
+  PartKey ConsumerPrefix(std::uint64_t consumer_number) const;
+  PartKey KeyByConsumer(std::uint64_t consumer_number, StreamId id) const;
   Result<std::optional<OpenConsumer>> ReadConsumer(std::string_view name) const;
   IdRecords PendingRecordsOf(const StreamConsumer& consumer) const;
   Result<PendingEntry> DecodePending(StreamId id, std::string_view value) const;
@@ -153,7 +156,7 @@ class StreamGroup {
   Status ScheduleQueueCleanup();
   Status RaiseLowerBound(StreamConsumer& consumer) const;
   Status RaiseLowerBound();
-  Status PutIfChanged(const std::string& key, std::string value, std::string& stored);
+  Status PutIfChanged(std::string_view key, std::string value, std::string& stored);
 
   // stream_pending_removal.cc has the following functions.
   Status RemovePendingOf(StreamConsumer& consumer);

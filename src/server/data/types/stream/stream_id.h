@@ -30,16 +30,16 @@ inline std::string WithStreamId(std::string prefix, StreamId id) {
   AppendBigEndian(prefix, id.sequence);
   return prefix;
 }
+inline void AppendStreamId(PartKey& key, StreamId id) {
+  key.AppendNumber(id.ms).AppendNumber(id.sequence);
+}
 // REQUIRES: `bytes` has at least kStreamIdKeySize bytes.
 inline StreamId ReadStreamId(std::string_view bytes) {
   return {ReadBigEndian(bytes), ReadBigEndian(bytes.substr(sizeof(std::uint64_t)))};
 }
 
 // In a value, an ID is two varints.
-inline void PutStreamId(std::string& out, StreamId id) {
-  PutVarint64(out, id.ms);
-  PutVarint64(out, id.sequence);
-}
+inline void PutStreamId(std::string& out, StreamId id) { PutVarints(out, id.ms, id.sequence); }
 inline bool GetStreamId(std::string_view& in, StreamId& id) {
   return GetVarint64(in, id.ms) && GetVarint64(in, id.sequence);
 }

@@ -31,7 +31,7 @@ Status StreamGroup::RemovePendingOf(StreamConsumer& consumer) {
 // Deletes the records in `ids` that are outside the bounds of the pending entries, and returns the
 // rest of `ids`.
 Result<StreamRange> StreamGroup::DeleteAbandonedOutsideBounds(StreamRange ids) {
-  const std::string prefix = KeyOf(Section::kPending);
+  const std::string prefix = PendingPrefix();
   const StreamRange bounds = pending_.bounds;
   if (pending_.count == 0) {
     RETURN_IF_ERROR(DeleteIds(collection(), prefix, ids));
@@ -101,7 +101,7 @@ Status StreamGroup::DropPendingOfEntries(StreamRange range) {
   }));
   for (auto& [name, open] : open_consumers_) RETURN_IF_ERROR(DropRangeOf(open.consumer, range));
   RETURN_IF_ERROR(DropRangeOf(released_, range));
-  RETURN_IF_ERROR(DeleteIds(collection(), KeyOf(Section::kPending), range));
+  RETURN_IF_ERROR(DeleteIds(collection(), PendingPrefix(), range));
   return FinishLargeRemoval();
 }
 
@@ -145,8 +145,8 @@ Result<bool> StreamGroup::IsAbandoned(const PendingEntry& entry) const {
   if (number <= abandoned_->last_old_consumer) return number == 0;
   // This consumer may have the name of a removed one.
   std::string value;
-  ASSIGN_OR_RETURN(const bool is_owned, collection().records().Get(
-                                            WithStreamId(ConsumerPrefix(number), entry.id), value));
+  ASSIGN_OR_RETURN(const bool is_owned,
+                   collection().records().Get(KeyByConsumer(number, entry.id), value));
   return !is_owned;
 }
 
@@ -173,8 +173,8 @@ Status StreamGroup::VisitPendingAmongAbandoned(StreamRange range, ScanOrder orde
   StreamId& position = order == ScanOrder::kForward ? range.from : range.to;
   while (pending_.count > 0) {
     std::uint64_t skipped = 0;
-    RETURN_IF_ERROR(ScanIds(collection(), {KeyOf(Section::kPending), UINT64_MAX, pending_.bounds},
-                            range, order, [&](StreamId id, std::string_view value) -> Result<bool> {
+    RETURN_IF_ERROR(ScanIds(collection(), {PendingPrefix(), UINT64_MAX, pending_.bounds}, range,
+                            order, [&](StreamId id, std::string_view value) -> Result<bool> {
                               position = id;
                               ASSIGN_OR_RETURN(const PendingEntry entry, DecodePending(id, value));
                               ASSIGN_OR_RETURN(const bool is_abandoned, IsAbandoned(entry));
@@ -195,8 +195,8 @@ Status StreamGroup::VisitPendingAmongAbandoned(StreamRange range, ScanOrder orde
 Status StreamGroup::ScanAbandonedRange(std::uint64_t records,
                                        const std::function<void(StreamId, bool)>& visit) const {
   if (!abandoned_) return OkStatus();
-  return ScanIds(collection(), {KeyOf(Section::kPending), records, abandoned_->ids}, {},
-                 ScanOrder::kForward, [&](StreamId id, std::string_view value) -> Result<bool> {
+  return ScanIds(collection(), {PendingPrefix(), records, abandoned_->ids}, {}, ScanOrder::kForward,
+                 [&](StreamId id, std::string_view value) -> Result<bool> {
                    ASSIGN_OR_RETURN(const PendingEntry entry, DecodePending(id, value));
                    ASSIGN_OR_RETURN(const bool is_abandoned, IsAbandoned(entry));
                    visit(id, is_abandoned);
@@ -214,12 +214,10 @@ Status StreamGroup::DeleteSomeAbandoned() {
     ++read;
     last_read = id;
   }));
-  const std::string prefix = KeyOf(Section::kPending);
   if (found.size() == step) {
-    RETURN_IF_ERROR(DeleteIds(collection(), prefix, {found.front(), found.back()}));
+    RETURN_IF_ERROR(DeleteIds(collection(), PendingPrefix(), {found.front(), found.back()}));
   } else {
-    for (const StreamId id : found)
-      RETURN_IF_ERROR(collection().records().Delete(WithStreamId(prefix, id)));
+    for (const StreamId id : found) RETURN_IF_ERROR(collection().records().Delete(PendingKey(id)));
   }
   const StreamId end = abandoned_->ids.to;
   SetAbandoned(read < step || last_read == end ? kNoStreamIds : StreamRange{last_read.Next(), end});

@@ -146,9 +146,9 @@ Result<Collection> OpenChunks(Records& records, const Record& stored) {
   return chunks;
 }
 
-std::string StringChunkKey(const Collection& chunks, std::uint64_t index) {
-  std::string key = chunks.KeyOf(Part::kChunks);
-  AppendBigEndian(key, index);
+PartKey StringChunkKey(const Collection& chunks, std::uint64_t index) {
+  PartKey key(chunks.metadata.id, Part::kChunks);
+  key.AppendNumber(index);
   return key;
 }
 
@@ -172,7 +172,7 @@ Status CheckChunks(const Collection& chunks) {
   return chunks.records().Scan(
       BodyKey(id), BodyKey(id + 1), ScanOrder::kForward, [&](const Record& record) -> Result<bool> {
         ASSIGN_OR_RETURN(const std::uint64_t index, IndexOfChunk(chunks, record));
-        if (record.key != StringChunkKey(chunks, index))
+        if (record.key != std::string_view(StringChunkKey(chunks, index)))
           return chunks.Damaged("its body has a record that is not a chunk");
         if (record.value.empty() || record.value.back() == '\0')
           return chunks.Damaged("a chunk is empty or ends with a zero");

@@ -69,7 +69,7 @@ Result<std::string_view> ReadString(Records& records, const Record& stored, std:
 // Decodes the metadata of a string in chunks, and returns kCorruption if it is impossible.
 Result<Collection> OpenChunks(Records& records, const Record& stored);
 // Returns the key of the chunk with this index.
-std::string StringChunkKey(const Collection& chunks, std::uint64_t index);
+PartKey StringChunkKey(const Collection& chunks, std::uint64_t index);
 // Reads a chunk into `bytes`, which is empty if the chunk has no record.
 Status ReadStringChunk(const Collection& chunks, std::uint64_t index, std::string& bytes);
 
