@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/check.h"
 #include "cache/block_cache.h"
 
@@ -60,10 +59,13 @@ void Page::Prefetch() const {
   prefetch(offsets_.data(), &offsets_[kNewRecordsMax]);
 }
 
-void Page::PrefetchRecordOf(std::string_view key) const {
-  if (TailOf(key).size() < shared_size_) return;
-  const std::size_t i = CountLess<std::uint32_t>({heads_.data(), size_}, HeadOf(key));
-  if (i < size_ && heads_[i] == HeadOf(key)) PrefetchRecord(i);
+std::size_t Page::PrefetchRecordOf(std::string_view key) const {
+  if (TailOf(key).size() < shared_size_) return size_;
+  const std::uint32_t head = HeadOf(key);
+  const std::size_t i = CountLess<std::uint32_t>({heads_.data(), size_}, head);
+  if (i == size_ || heads_[i] != head) return size_;
+  PrefetchRecord(i);
+  return i;
 }
 
 void Page::AppendTo(std::vector<PageRecord>& records) const {

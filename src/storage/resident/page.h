@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/coding.h"
 
 namespace beachdb {
@@ -44,14 +45,23 @@ class PageMemory {
   std::atomic<std::int64_t> used_{0};
 };
 
-// Returns how many of the sorted numbers are less than `number`. The search does not branch on the
-// numbers, because the processor would mispredict half of those branches.
+// These functions count the sorted numbers that are less than a number. The search does not branch
+// on the numbers, because the processor would mispredict half of those branches. The searches for
+// several numbers overlap. REQUIRES: the `counts` are 0.
+template <typename Number>
+void CountLessOfEach(std::span<const Number> sorted, std::span<const Number> numbers,
+                     std::size_t* counts) {
+  for (std::size_t left = sorted.size(); left > 0; left /= 2) {
+    const Number* const middle = sorted.data() + left / 2;
+    for (std::size_t i = 0; i < numbers.size(); ++i)
+      counts[i] += (left - left / 2) & -static_cast<std::size_t>(middle[counts[i]] < numbers[i]);
+  }
+}
 template <typename Number>
 std::size_t CountLess(std::span<const Number> sorted, Number number) {
-  std::size_t first = 0;
-  for (std::size_t left = sorted.size(); left > 0; left /= 2)
-    first += (left - left / 2) & -static_cast<std::size_t>(sorted[first + left / 2] < number);
-  return first;
+  std::size_t count = 0;
+  CountLessOfEach<Number>(sorted, {&number, 1}, &count);
+  return count;
 }
 
 struct PageRecord {
@@ -91,9 +101,9 @@ class Page {
   }
   bool is_shared() const { return references_.load(std::memory_order_acquire) > 1; }
   // These functions start to load memory: what a search reads first, the record that the search for
-  // a key then reads, and record i.
+  // a key then reads, and record i. The second one returns the likely index of the key.
   void Prefetch() const;
-  void PrefetchRecordOf(std::string_view key) const;
+  std::size_t PrefetchRecordOf(std::string_view key) const;
   void PrefetchRecord(std::size_t i) const { __builtin_prefetch(StoredAt(i)); }
 
   std::string_view from() const { return {bytes_.get(), from_size_}; }
@@ -114,7 +124,9 @@ class Page {
   // the first key after that part.
   std::size_t CountBelow(std::string_view key) const { return Search(key).index; }
   // REQUIRES for the next three functions: from() <= key < to().
-  std::optional<std::string_view> Get(std::string_view key) const {
+  // Get needs no search if the key has the index `likely`.
+  std::optional<std::string_view> Get(std::string_view key, std::size_t likely = SIZE_MAX) const {
+    if (likely < size_ && EqualBytes(this->key(likely), key)) return value(likely);
     const Place place = Search(key);
     if (!place.exists) return std::nullopt;
     return value(place.index);

@@ -34,28 +34,41 @@ PageList::Entry::Entry(PageRef listed)
       part(PagePosition(page->from()).part()) {}
 
 std::size_t PageList::CountBefore(const PagePosition& position) const {
+  return CountBefore(position,
+                     CountLess<std::uint64_t>(starts_, StartOf(position.part(), position.head)));
+}
+
+std::size_t PageList::CountBefore(const PagePosition& position, std::size_t lower_starts) const {
   const std::uint64_t start = StartOf(position.part(), position.head);
-  const std::size_t first = CountLess<std::uint64_t>(starts_, start);
-  if (first == starts_.size() || starts_[first] != start) return first;
+  if (lower_starts == starts_.size() || starts_[lower_starts] != start) return lower_starts;
   const std::span tied = std::span(entries_).subspan(
-      first, CountLess<std::uint64_t>(std::span(starts_).subspan(first), start + 1));
+      lower_starts, CountLess<std::uint64_t>(std::span(starts_).subspan(lower_starts), start + 1));
   const auto after = std::ranges::partition_point(
       tied, [&](const Entry& entry) { return entry.BeginsBefore(position); });
-  return first + static_cast<std::size_t>(after - tied.begin());
+  return lower_starts + static_cast<std::size_t>(after - tied.begin());
 }
 
 PageList::Entry* PageList::Find(const PagePosition& position) {
+  Entry* const hinted = FindByHint(position);
+  return hinted != nullptr ? hinted : FindByCount(position, CountBefore(position));
+}
+
+PageList::Entry* PageList::FindByHint(const PagePosition& position) {
+  const std::size_t hint = hints_[HintSlotOf(position)];
+  if (hint >= entries_.size()) return nullptr;
+  Entry& entry = entries_[hint];
+  // One comparison rejects nearly all wrong hints, so the processor can predict it.
+  const bool covers = position.head - entry.from_head <= entry.to_head - entry.from_head &&
+                      entry.part == position.part() && entry.BeginsBefore(position) &&
+                      entry.EndsAfter(position);
+  return covers ? &entry : nullptr;
+}
+
+PageList::Entry* PageList::FindByCount(const PagePosition& position, std::size_t pages_before) {
   static_assert(kPagesMax <= UINT16_MAX);
-  std::uint16_t& hint = hints_[HintSlotOf(position)];
-  if (hint < entries_.size()) {
-    Entry& entry = entries_[hint];
-    if (entry.part == position.part() && entry.BeginsBefore(position) && entry.EndsAfter(position))
-      return &entry;
-  }
-  const std::size_t before = CountBefore(position);
-  if (before == 0) return nullptr;
-  hint = static_cast<std::uint16_t>(before - 1);
-  Entry& entry = entries_[before - 1];
+  if (pages_before == 0) return nullptr;
+  hints_[HintSlotOf(position)] = static_cast<std::uint16_t>(pages_before - 1);
+  Entry& entry = entries_[pages_before - 1];
   if (entry.part != position.part() || entry.to_head < position.head) return nullptr;
   entry.page->Prefetch();
   return entry.EndsAfter(position) ? &entry : nullptr;
@@ -64,16 +77,38 @@ PageList::Entry* PageList::Find(const PagePosition& position) {
 Page* PageList::Read(const PagePosition& position) {
   Entry* const entry = Find(position);
   if (entry == nullptr) return nullptr;
-  entry->was_read = true;
-  entry->unread_writes = 0;
+  entry->NoteRead();
   return entry->page.get();
 }
 
-void PageList::Prefetch(std::span<const std::string_view> keys) {
-  std::array<const Entry*, kPrefetchMax> found;  // NOLINT(*-member-init): the loop sets it.
-  for (std::size_t i = 0; i < keys.size(); ++i) found[i] = Find(PagePosition(keys[i]));
+void PageList::Prefetch(std::span<const std::string_view> keys, PrefetchedPages* for_reads) {
+  std::array<PagePosition, kPrefetchMax> positions;
+  // NOLINTBEGIN(*-member-init): the first loop sets the elements that are used.
+  std::array<Entry*, kPrefetchMax> found;
+  std::array<std::uint64_t, kPrefetchMax> sought;  // the starts of the keys without a hint
+  // NOLINTEND(*-member-init)
+  std::size_t searches = 0;
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    if (found[i] != nullptr) found[i]->page->PrefetchRecordOf(keys[i]);
+    positions[i] = PagePosition(keys[i]);
+    found[i] = FindByHint(positions[i]);
+    if (found[i] == nullptr) sought[searches++] = StartOf(positions[i].part(), positions[i].head);
+  }
+  std::array<std::size_t, kPrefetchMax> lower_starts = {};
+  CountLessOfEach<std::uint64_t>(starts_, {sought.data(), searches}, lower_starts.data());
+  for (std::size_t i = 0, search = 0; search < searches; ++i) {
+    if (found[i] != nullptr) continue;
+    found[i] = FindByCount(positions[i], CountBefore(positions[i], lower_starts[search++]));
+  }
+  std::array<std::size_t, kPrefetchMax> records = {};
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (found[i] != nullptr) records[i] = found[i]->page->PrefetchRecordOf(keys[i]);
+  }
+  // Sharing a page waits for all earlier loads, so it comes last.
+  for (std::size_t i = 0; for_reads != nullptr && i < keys.size(); ++i) {
+    const std::uint64_t head = positions[i].head;
+    if (found[i] == nullptr || head == found[i]->from_head || head == found[i]->to_head) continue;
+    found[i]->NoteRead();
+    for_reads->Add({found[i]->page->Share(), records[i], head});
   }
 }
 

@@ -16,12 +16,14 @@
 #include "beachdb/explain.h"
 #include "kv/batch_format.h"
 #include "resident/page.h"
+#include "resident/prefetched_pages.h"
 
 namespace beachdb {
 
 // The place in a part at which a read continues. A forward read needs the page that covers `key`,
 // and a reverse read needs the page that covers the keys just below it.
 struct PagePosition {
+  PagePosition() = default;
   // `in_part` starts with the part's prefix. `at` does too, or is the first key after the part.
   PagePosition(std::string_view in_part, std::string_view at, ScanOrder direction);
   explicit PagePosition(std::string_view at) : PagePosition(at, at, ScanOrder::kForward) {}
@@ -33,8 +35,8 @@ struct PagePosition {
 
   std::string_view part_prefix;
   std::string_view key;
-  std::uint64_t head;  // the first bytes after the prefix, which decide most comparisons
-  bool is_forward;
+  std::uint64_t head = 0;  // the first bytes after the prefix, which decide most comparisons
+  bool is_forward = true;
 };
 
 // The keys in [from, to), which no page covers.
@@ -59,8 +61,9 @@ class PageList {
   void Add(PageRef page);
 
   // Starts to load the records of up to kPrefetchMax keys, so that their cache misses overlap.
+  // Unless `for_reads` is null, their pages count as read, and are added to it.
   static constexpr std::size_t kPrefetchMax = 16;
-  void Prefetch(std::span<const std::string_view> keys);
+  void Prefetch(std::span<const std::string_view> keys, PrefetchedPages* for_reads);
 
   // Applies a committed write to one key.
   void Apply(const BatchOp& op, std::uint64_t seqno);
@@ -85,6 +88,11 @@ class PageList {
       return to_head != position.head ? to_head > position.head : position.IsBefore(page->to());
     }
 
+    void NoteRead() {
+      was_read = true;
+      unread_writes = 0;
+    }
+
     PageRef page;
     std::uint64_t from_head;
     std::uint64_t to_head;
@@ -95,7 +103,12 @@ class PageList {
 
   // Returns the number of pages that begin before the position.
   std::size_t CountBefore(const PagePosition& position) const;
+  // Works like CountBefore, if `lower_starts` of starts_ are less than that of the position.
+  std::size_t CountBefore(const PagePosition& position, std::size_t lower_starts) const;
+  // Returns the entry at the position, or null. The next two functions are its steps.
   Entry* Find(const PagePosition& position);
+  Entry* FindByHint(const PagePosition& position);
+  Entry* FindByCount(const PagePosition& position, std::size_t pages_before);
   void Insert(std::size_t i, Entry entry);
   void Erase(std::size_t i, std::size_t count = 1);
   void Split(std::size_t i);

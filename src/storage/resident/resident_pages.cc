@@ -70,12 +70,18 @@ PageRef ResidentPages::Find(const PagePosition& position, const Snapshot* snapsh
   return page;
 }
 
-void ResidentPages::Prefetch(std::span<const std::string_view> keys) {
+void ResidentPages::Prefetch(std::span<const std::string_view> keys, const Snapshot* snapshot,
+                             PrefetchedPages& pages) {
+  pages.Reset(keys.front(), snapshot, PageList::kPrefetchMax);
   const std::uint64_t body = BodyOf(keys.front());
   Stripe& stripe = StripeOf(body);
-  MutexLock lock(stripe.mu);
-  if (const auto found = stripe.bodies.find(body); found != stripe.bodies.end())
-    found->second.Prefetch(keys);
+  {
+    MutexLock lock(stripe.mu);
+    if (const auto found = stripe.bodies.find(body); found != stripe.bodies.end())
+      found->second.Prefetch(keys, &pages);
+  }
+  if (mode_ != Mode::kAudited) return;
+  for (const PrefetchedPages::Place& place : pages.places()) Audit(*place.page, snapshot);
 }
 
 ResidentPages::Miss* ResidentPages::NoteMiss(Stripe& stripe, const PageList* list,
@@ -185,7 +191,7 @@ void ResidentPages::ApplyToBody(std::span<const BatchOp> ops, std::uint64_t last
   if (ops.size() > 1) {
     std::array<std::string_view, PageList::kPrefetchMax> keys;
     std::ranges::transform(ops, keys.begin(), &BatchOp::key);
-    list.Prefetch({keys.data(), ops.size()});
+    list.Prefetch({keys.data(), ops.size()}, nullptr);
   }
   for (const BatchOp& op : ops) list.Apply(op, last_seqno);
   if (list.empty()) stripe.bodies.erase(found);

@@ -56,8 +56,11 @@ class ResidentPages final : public CommitObserver {
   // REQUIRES: MayHold is true for the keys of the position's part.
   PageRef Find(const PagePosition& position, const Snapshot* snapshot, int& loads_left);
 
-  // Works like PageList::Prefetch. REQUIRES: the keys are of one body, and MayHold accepts them.
-  void Prefetch(std::span<const std::string_view> keys);
+  // Starts to load the records of up to PageList::kPrefetchMax keys, and replaces the contents of
+  // `pages` by their pages. The rule of Find for `snapshot` applies. Without one, `pages` must not
+  // be used after the next write. REQUIRES: the keys are of one part, and MayHold accepts them.
+  void Prefetch(std::span<const std::string_view> keys, const Snapshot* snapshot,
+                PrefetchedPages& pages);
 
   std::size_t memory_usage() const override { return memory_.used(); }
   void OnCommit(std::string_view batch, std::uint64_t first_seqno) override;

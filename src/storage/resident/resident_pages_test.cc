@@ -87,6 +87,7 @@ class RandomRun {
     for (const auto& [page, records] : held_) ASSERT_EQ(RecordsOf(*page), records);
   }
   int hits() const { return hits_; }
+  int prefetched_hits() const { return prefetched_hits_; }
 
  private:
   std::string AnyKey() {
@@ -145,7 +146,7 @@ class RandomRun {
                 std::ranges::count_if(records_of_page,
                                       [&](const auto& record) { return record.first < bound; }));
     }
-    database_.pages().Prefetch(std::vector<std::string_view>{key, other});
+    ASSERT_NO_FATAL_FAILURE(ReadPrefetched(key, is_past ? &past_->first : nullptr, model));
     if (is_forward) {
       const auto found = model.find(key);
       ASSERT_EQ(page->Get(key), found == model.end()
@@ -158,10 +159,36 @@ class RandomRun {
     if (held_.size() > 2) held_.pop_front();
   }
 
+  // The keys that are read may be others than those that were prefetched.
+  void ReadPrefetched(const std::string& first, const Snapshot* snapshot, const Model& model) {
+    std::vector<std::string> keys = {first};
+    while (keys.size() < PageList::kPrefetchMax)
+      keys.push_back(first.substr(0, kPagedPartSize) + AnyKey().substr(kPagedPartSize));
+    PrefetchedPages prefetched;
+    database_.pages().Prefetch(std::vector<std::string_view>(keys.begin(), keys.end()), snapshot,
+                               prefetched);
+    const Snapshot* const other_state = snapshot == nullptr && past_ ? &past_->first : nullptr;
+    if (other_state != snapshot) {
+      ASSERT_EQ(prefetched.Take(first, other_state).page, nullptr);
+    }
+    for (std::string& key : keys) {
+      if (random_.OneIn(4)) key = AnyKey();
+      const PrefetchedPages::Place place = prefetched.Take(key, snapshot);
+      if (place.page == nullptr) continue;
+      ++prefetched_hits_;
+      ASSERT_TRUE(place.page->from() <= key && key < place.page->to());
+      const auto found = model.find(key);
+      ASSERT_EQ(
+          place.page->Get(key, place.record),
+          found == model.end() ? std::nullopt : std::optional<std::string_view>(found->second));
+    }
+  }
+
   Random random_;
   const std::uint64_t members_;
   std::uint64_t next_member_ = 0;
   int hits_ = 0;
+  int prefetched_hits_ = 0;
   Database database_;
   Model model_;
   std::optional<std::pair<Snapshot, Model>> past_;
@@ -170,12 +197,15 @@ class RandomRun {
 
 TEST(ResidentPagesTest, APageHasTheRecordsOfItsReadersStateAndNeverChangesWhileItIsRead) {
   constexpr int kSteps = 2000;
+  int prefetched_hits = 0;
   for (CampaignSeeds seeds(12); const auto seed = seeds.Next();) {
     SCOPED_TRACE("replay with BEACHDB_SEED=" + std::to_string(*seed));
     RandomRun run(*seed);
     for (int step = 0; step < kSteps; ++step) ASSERT_NO_FATAL_FAILURE(run.Step());
     EXPECT_GT(run.hits(), kSteps / 5);
+    prefetched_hits += run.prefetched_hits();
   }
+  EXPECT_GT(prefetched_hits, 0);
 }
 
 TEST(ResidentPagesTest, OnlyTheSecondCommandThatUsesABodyLoadsItsPages) {

@@ -50,22 +50,27 @@ bool CallRecords::may_use_pages() const {
   return call_.in_turn() || evaluator_.snapshot() != nullptr;
 }
 
+PrefetchedPages::Place CallRecords::FindPage(std::string_view key) {
+  if (!ResidentPages::MayHold(key) || !may_use_pages()) return {};
+  PrefetchedPages::Place place = evaluator_.prefetched_pages_.Take(key, evaluator_.snapshot());
+  if (place.page != nullptr) return place;
+  ResidentPages* const pages = ResidentPages::Of(*call_.db());
+  if (pages == nullptr) return {};
+  return {pages->Find(PagePosition(key), evaluator_.snapshot(), page_loads_left_)};
+}
+
 Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
   if (key.size() > kMaxKeySize) return false;
   RETURN_IF_ERROR(Spend(kEntryWork));
   const Change* const change = evaluator_.FindPending(key);
-  PageRef page;
-  if (change == nullptr && ResidentPages::MayHold(key) && may_use_pages()) {
-    if (ResidentPages* const pages = ResidentPages::Of(*call_.db()))
-      page = pages->Find(PagePosition(key), evaluator_.snapshot(), page_loads_left_);
-  }
+  const PrefetchedPages::Place place = change == nullptr ? FindPage(key) : PrefetchedPages::Place();
   Found found;
   if (change != nullptr) {
     found = evaluator_.ValueOf(*change);
-  } else if (page != nullptr) {
+  } else if (place.page != nullptr) {
     // The limits of a command must not depend on the contents of a cache.
     RETURN_IF_ERROR(Spend(Evaluator::kStoredLookupWork));
-    if (const std::optional<std::string_view> bytes = page->Get(key)) found = Value{*bytes};
+    if (const auto bytes = place.page->Get(key, place.record)) found = Value{*bytes};
   } else {
     ASSIGN_OR_RETURN(found, evaluator_.ReadStored(key, types::ScanValues::kRead));
   }
@@ -79,7 +84,8 @@ Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
 
 void CallRecords::Prefetch(std::span<const std::string_view> keys) {
   static_assert(kPrefetchMax <= PageList::kPrefetchMax);
-  if (ResidentPages* const pages = ResidentPages::Of(*call_.db())) pages->Prefetch(keys);
+  if (ResidentPages* const pages = ResidentPages::Of(*call_.db()); pages && may_use_pages())
+    pages->Prefetch(keys, evaluator_.snapshot(), evaluator_.prefetched_pages_);
 }
 
 Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, std::string_view to,

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "resident/prefetched_pages.h"
 #include "service/limits/budget.h"
 #include "types/records.h"
 
@@ -60,6 +61,8 @@ class CallRecords final : public types::Records {
   Status ScanWith(types::ScanValues values, std::string_view from, std::string_view to,
                   ScanOrder order, std::uint64_t& skips, const types::RecordVisitor& visit);
   bool may_use_pages() const;
+  // The page of the result is null if the engine must be read.
+  PrefetchedPages::Place FindPage(std::string_view key);
 
   Call& call_;
   Evaluator& evaluator_;

@@ -63,7 +63,7 @@ bool HasReachedAwaitedTime(Pipeline& pipeline) {
 
 std::size_t Evaluator::Plan(const Pipeline& pipeline) {
   const std::size_t begin = plan_.size();
-  if (begin == 0) plan_.reserve(pipeline.lookups());
+  if (begin == 0 && pipeline.lookups() > 0) plan_.reserve(std::max(kLookahead, pipeline.lookups()));
   for (std::size_t i = 0; i < pipeline.lookups(); ++i) plan_.push_back(pipeline.Lookup(i));
   return begin;
 }
@@ -399,6 +399,7 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     saw_new_expiry_ = false;
   }
   if (pipeline.evaluation.suspension != nullptr) {
+    prefetched_pages_.Clear();
     db_ = pipeline.evaluation.suspension->db;
     snapshot_ = std::move(pipeline.evaluation.suspension->snapshot);
     now_ms_ = pipeline.evaluation.suspension->now_ms;

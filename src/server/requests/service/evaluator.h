@@ -29,6 +29,7 @@
 
 #include "base/random.h"
 #include "beachdb/db.h"
+#include "resident/prefetched_pages.h"
 #include "service/limits/work.h"
 #include "service/pipeline.h"
 #include "service/service.h"
@@ -252,6 +253,7 @@ class Evaluator final : private protocol::ReplyMemory {
   std::vector<std::string> pop_candidates_;
   std::uint64_t pop_candidates_of_ = 0;
   std::size_t prefetched_members_ = 0;  // see Call::prefetched_members
+  PrefetchedPages prefetched_pages_;
   // Keyspace hits and misses. They are collected here and added to the shared metrics in the
   // destructor, which avoids an atomic addition per command.
   KeyReads key_reads_;
