@@ -426,9 +426,8 @@ Result<Found> Call::LookUp(std::size_t i, types::ScanValues values) {
   RETURN_IF_ERROR(CheckSlot(args[i]));
   const KeySpec& keys = command.spec->keys;
   // A destination comes before the other keys.
-  const std::size_t position =
-      i < command.first_key ? 0
-                            : (i - command.first_key) / keys.step + (keys.has_destination ? 1 : 0);
+  std::size_t position = keys.has_destination && i >= command.first_key ? 1 : 0;
+  if (i > command.first_key) position += (i - command.first_key) / keys.step;
   Result<Found> value =
       command.looks_up && planned_ != Evaluator::kUnplanned
           ? evaluator_.Read(args[i], planned_ + command.first_lookup + position, values)

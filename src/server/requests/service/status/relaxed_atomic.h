@@ -16,6 +16,10 @@ class RelaxedAtomic {
     value_.store(other, std::memory_order_relaxed);
     return *this;
   }
+  RelaxedAtomic& operator=(std::uint64_t value) {
+    value_.store(value, std::memory_order_relaxed);
+    return *this;
+  }
   // NOLINTNEXTLINE(*-explicit-*)
   operator std::uint64_t() const { return value_.load(std::memory_order_relaxed); }
   // Adds `n` and returns the new value.
