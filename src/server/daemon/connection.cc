@@ -271,10 +271,8 @@ bool Connection::BeginRuns(ReadBatch* batch) {
       pipeline_->next = pipeline_->commands().size();
       continue;
     }
-    if (batch != nullptr && dispatcher_.MayReadAtOnce(*pipeline_)) {
-      batch->Add(*this, *pipeline_);
+    if (batch != nullptr && dispatcher_.MayReadAtOnce(*pipeline_) && batch->Add(*this, *pipeline_))
       break;
-    }
     if (pipeline_->route == Route::kSession) ForgetMessageGaps();
     AfterRun(dispatcher_.Begin(std::move(pipeline_)));
   }

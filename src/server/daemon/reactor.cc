@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 
 #include "base/try.h"
 #include "net/pool_wakes.h"
@@ -135,7 +136,7 @@ std::span<const net::Poller::Ready> Reactor::Wait() {
   const bool is_idle = !has_work_ && broadcasts_.empty();
   if (gathering_.pause() > 0 && is_idle) service_.clock.SleepNanos(gathering_.pause());
   const std::uint64_t due =
-      std::min({sweep_at_, timer_at_, loop_.confirmer.due(),
+      std::min({sweep_at_, timer_at_, loop_.confirmer.due(), reads_.due(),
                 deadlines_.empty() ? service::kForever : deadlines_.top().first});
   const std::uint64_t nanos = std::min(
       {gathering_.timeout(), due - std::min(due, loop_.now), service_.tracking->NanosUntilDue()});
@@ -279,9 +280,10 @@ void Reactor::Serve() {
     if (wants != Connection::Wants::kNothing) for_next_iteration_.push_back(connection.id());
     has_work_ = has_work_ || wants == Connection::Wants::kAnotherIteration;
   };
-  ReadBatch* const batch = loop_.MayReadAtOnce(service_) ? &reads_ : nullptr;
+  ReadBatch* const batch = reads_.Open() ? &reads_ : nullptr;
+  while (const std::optional<std::uint64_t> waiter = reads_.TakeWaiter()) Schedule(*waiter);
   for (Connection* connection : scheduled_) serve(*connection, batch);
-  for (Connection* connection : reads_.Run(service_, loop_)) serve(*connection, nullptr);
+  for (Connection* connection : reads_.Run()) serve(*connection, nullptr);
   // A cluster batches the writes that arrive while earlier ones are replicated.
   if (service_.cluster == nullptr) gathering_.HoldOrRelease(loop_, scheduled_.size());
   if (!loop_.confirmer.idle() && !gathering_.holds_writes()) loop_.confirmer.Send();

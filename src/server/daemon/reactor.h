@@ -128,7 +128,7 @@ class Reactor {
   Gathering gathering_{service_.settings};
   std::unordered_map<std::uint64_t, Connection> connections_;
   std::vector<Connection*> scheduled_;
-  ReadBatch reads_;
+  ReadBatch reads_{service_, loop_};
   std::vector<std::uint64_t> for_next_iteration_;
   // True if a connection in for_next_iteration_ can run without waiting for a read barrier.
   bool has_work_ = false;

@@ -33,6 +33,11 @@ class ScriptedLog : public StandaloneLog {
   void HoldTurns() { turns_pass_ = false; }
   void PassOneTurn() { turns_pass_ = holds_next_turn_ = true; }
   void HoldBarriers() { barriers_pass_ = false; }
+  // Lets the held barriers pass, but holds later ones.
+  void PassRequestedBarriers() {
+    passed_barrier_ = last_barrier_;
+    server_->WakeReactors();
+  }
   void Release() {
     turns_pass_ = true;
     holds_next_turn_ = false;
@@ -44,7 +49,10 @@ class ScriptedLog : public StandaloneLog {
     if (!turns_pass_) world_.scheduler().WaitForFlag("the release of a turn", turns_pass_);
     if (std::exchange(holds_next_turn_, false)) turns_pass_ = false;
   }
-  bool HasPassed(std::uint64_t /*barrier*/) const override { return barriers_pass_; }
+  std::uint64_t RequestBarrier() override { return ++last_barrier_; }
+  bool HasPassed(std::uint64_t barrier) const override {
+    return barriers_pass_ || barrier <= passed_barrier_;
+  }
 
  private:
   SimWorld& world_;
@@ -52,6 +60,8 @@ class ScriptedLog : public StandaloneLog {
   bool turns_pass_ = true;
   bool holds_next_turn_ = false;
   bool barriers_pass_ = true;
+  std::uint64_t last_barrier_ = 0;
+  std::uint64_t passed_barrier_ = 0;
 };
 
 struct SimServer {

@@ -155,18 +155,6 @@ SIM_TEST(TurnTest, AStopLeavesTheBalancerAnswersWhatIsUnderWayAndSyncs) {
   EXPECT_EQ(Ask("GET n"), "\"2\"");
 }
 
-SIM_TEST(TurnTest, AReadWaitsForItsBarrier) {
-  RespClient reader = Connect();
-  log.HoldBarriers();
-  EXPECT_EQ(reader.Ask("PING"), "PONG");
-  EXPECT_EQ(reader.Ask("GET a"), "-TRYAGAIN the deadline has passed");
-  reader.Send("GET a");
-  Pass();
-  ASSERT_TRUE(db().Put("a", "from the leader").ok());
-  log.Release();
-  EXPECT_EQ(reader.Read(), "\"from the leader\"");
-}
-
 SIM_TEST(TurnTest, TheDatabaseIsReplacedUnderAScan) {
   RespClient reader = Connect();
   EXPECT_EQ(reader.Ask("SET a new\nBEACH.CHECKPOINT /db/next\nSET a old\nBEACH.OPEN a b"),

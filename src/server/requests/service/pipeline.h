@@ -76,6 +76,17 @@ struct ColdRead {
   }
 };
 
+// A read barrier that a pipeline awaits without a run (see dispatch/run.h).
+struct BatchBarrier {
+  // A longer wait needs a run, which enforces the deadline.
+  static constexpr std::uint64_t kWaitNanosMax = 50'000'000;
+
+  std::uint64_t wait_ends_at() const { return requested_at + kWaitNanosMax; }
+
+  std::uint64_t number = 0;
+  std::uint64_t requested_at = 0;
+};
+
 class OpenScans;
 struct PolledKeyCounts;
 struct Shard;
@@ -292,6 +303,8 @@ class Pipeline {
     // The read that the command has just missed on the sequencer, and the number of its misses.
     std::unique_ptr<ColdRead> cold_read;
     std::uint8_t cold_tries = 0;
+    // The barrier that a batch of reads has requested. The pipeline's first run takes it over.
+    std::optional<BatchBarrier> barrier;
     bool has_missed_on_reactor = false;  // A batch of reads has found that it needs the disk.
   } evaluation;
   struct Selection {

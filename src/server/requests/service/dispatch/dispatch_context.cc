@@ -11,9 +11,11 @@ std::uint64_t DispatchLoop::BarrierOf(Shard& shard) {
   return barriers_.emplace_back(&shard, shard.log.RequestBarrier()).second;
 }
 
-bool DispatchLoop::MayReadAtOnce(const Service& service) {
-  Shard& shard = service.shard();
-  return service.cluster == nullptr && !stopping_since && shard.log.HasPassed(BarrierOf(shard));
+bool DispatchLoop::MayReadWithoutRun(const Service& service) const {
+  if (stopping_since) return false;
+  const LogView& log = service.shard().log;
+  return service.cluster == nullptr || (!service.is_sharded() && service.users.are_current() &&
+                                        log.Available().ok() && log.AvailableForStaleReads().ok());
 }
 
 const ShardView* DispatchLoop::View(const Service& service) {

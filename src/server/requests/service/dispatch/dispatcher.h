@@ -7,7 +7,8 @@
 //   router.h  is the interface through which a sharded cluster divides a run into several parts.
 //             Without sharding, a run has one part.
 //
-// Most reads of a standalone server finish at once, and get no run (see ReadAtOnce).
+// Without sharding, most reads finish as soon as their barrier has passed, and get no run (see
+// ReadAtOnce).
 //
 // Invariants:
 //   1. Each command gets one reply, unless its client has left or its connection must close.
@@ -49,8 +50,8 @@ class Dispatcher {
   // so that the caller can account for its replies.
   PipelineRef Poll();
 
-  // Returns whether the pipeline only reads, and needs no run because nothing can make it wait.
-  // REQUIRES: DispatchLoop::MayReadAtOnce is true.
+  // Returns whether the pipeline only reads, and needs no run once its barrier has passed.
+  // REQUIRES: DispatchLoop::MayReadWithoutRun is true.
   bool MayReadAtOnce(const Pipeline& pipeline) const;
   // Runs a time slice of such a pipeline at the time `now`, and queues its replies. The caller
   // passes the pipeline to Begin if commands are left. See Evaluator::RunSome for the arguments.

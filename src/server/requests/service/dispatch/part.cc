@@ -115,8 +115,10 @@ void Part::AwaitBarrier() {
   state_ = State::kAwaitsBarrier;
   EndIfUnavailable();
   const bool has_data = target_ == Target::kOnlyShard || target_ == Target::kReplica;
-  if (!has_ended() && has_data && pipeline_->route != Route::kWrite && pipeline_->reads.latest)
-    barrier_ = context_->loop.BarrierOf(*pipeline_->shard);
+  if (has_ended() || !has_data || pipeline_->route == Route::kWrite || !pipeline_->reads.latest)
+    return;
+  const auto requested = std::exchange(pipeline_->evaluation.barrier, std::nullopt);
+  barrier_ = requested ? requested->number : context_->loop.BarrierOf(*pipeline_->shard);
 }
 
 // ---- waiting ------------------------------------------------------------------------------------

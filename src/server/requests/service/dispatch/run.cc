@@ -19,6 +19,13 @@ Error PassedDeadlineError(const DispatchContext& context) {
                       : "the deadline has passed");
 }
 
+// Any time beyond the wait for the barrier was spent in a pause or under backpressure, which does
+// not count against the deadline.
+std::uint64_t NanosWaited(const Pipeline& pipeline, std::uint64_t now) {
+  const std::optional<BatchBarrier>& barrier = pipeline.evaluation.barrier;
+  return barrier ? std::min(now, barrier->wait_ends_at()) - barrier->requested_at : 0;
+}
+
 }  // namespace
 
 Run::Run(DispatchContext& context, PipelineRef pipeline, std::unique_ptr<Router> router)
@@ -29,7 +36,7 @@ Run::Run(DispatchContext& context, PipelineRef pipeline, std::unique_ptr<Router>
       is_scan_(pipeline_->route == Route::kScan),
       from_(pipeline_->next),
       next_(from_),
-      sent_(context.loop.now),
+      sent_(context.loop.now - NanosWaited(*pipeline_, context.loop.now)),
       deadline_(Later(sent_, pipeline_->client.timeout)),
       router_(std::move(router)) {
   if (const std::optional<std::uint64_t> wait_ms = pipeline_->WaitMsAt(from_)) {
