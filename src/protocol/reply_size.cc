@@ -24,7 +24,7 @@ bool SkipRespHead(std::string_view& in, std::uint64_t& values) {
   const char sign = in.front();
   const std::string_view line = in.substr(1, end - 1);
   in.remove_prefix(end + 2);
-  if (std::string_view("+-:_,#(").find(sign) != std::string_view::npos) return true;
+  if (sign != '$' && std::string_view("+-:_,#(").find(sign) != std::string_view::npos) return true;
   const std::int64_t count = ParseInteger(line).value_or(-2);
   if (count < -1 || std::cmp_greater(count, in.size())) return false;
   if (count == -1) return sign == '$' || sign == '*';

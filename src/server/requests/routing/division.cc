@@ -223,6 +223,7 @@ void Division::CopyInto(std::vector<Part>& parts) {
     std::vector<std::size_t> origins = {};
   };
   std::vector<Copied> copies;
+  copies.reserve(std::min(assignments_.size(), view_ != nullptr ? view_->shards.size() : 1));
   const ShardRoute* route = first_route_;
   for (const Assignment& assignment : assignments_) {
     const std::size_t index = assignment.command;
@@ -245,6 +246,7 @@ void Division::CopyInto(std::vector<Part>& parts) {
     if (is_first) held_.Refuse(*pipeline_, index, copied.error());
     break;
   }
+  parts.reserve(parts.size() + copies.size());
   for (Copied& copy : copies) {
     if (copy.origins.empty()) continue;
     Pipeline& part = *copy.pipeline;

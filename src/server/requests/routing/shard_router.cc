@@ -1,5 +1,7 @@
 #include "routing/shard_router.h"
 
+#include <algorithm>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -51,8 +53,8 @@ class ShardRouter final : public Router {
       for (Part& part : parts_) {
         NoteStoredScripts(script_texts_, part);
         Summarize(part);
-        TakeReplies(part);
       }
+      TakeReplies();
     }
     parts_.clear();
     SendHeldReplies();
@@ -71,6 +73,16 @@ class ShardRouter final : public Router {
   std::uint64_t deadline() const override { return poll_.deadline(); }
 
  private:
+  // The replies of a copy that are neither sent nor held yet.
+  struct Unsent {
+    bool empty() const { return next == part->to(); }
+    std::size_t origin() const { return part->origins[next]; }
+
+    const Part* part;
+    std::string_view replies;
+    std::size_t next = 0;  // the copy's command that the first of them answers
+  };
+
   Pipeline& pipeline() const { return *run_->pipeline(); }
 
   // Returns false if the run must wait for the next view.
@@ -110,34 +122,63 @@ class ShardRouter final : public Router {
     if (!run_->may_block()) own.timing.sent = sent_;
   }
 
-  // Sends the replies of a copy if they are next in order, and otherwise holds them.
-  void TakeReplies(Part& part) {
-    if (part.origins.empty() || part.to() == 0) return;
-    const std::size_t end = part.origins[part.to() - 1] + 1;
-    if (part.origins.front() == run_->next() && end - run_->next() == part.to())
-      return run_->Answer(end, part.replies());
-    const Pipeline& copy = *part.pipeline();
-    std::string_view replies = part.replies();
-    for (std::size_t i = 0; i < part.to(); i = copy.After(i)) {
-      if (const std::optional<std::size_t> size = SizeOfFirstReply(replies, copy.client.dialect)) {
-        held_.Put(part.origins[i], std::string(replies.substr(0, *size)));
-        replies.remove_prefix(*size);
+  // Sends the replies of the copies that are next in order, and holds the others.
+  void TakeReplies() {
+    std::vector<Unsent> unsent;
+    for (Part& part : parts_) {
+      if (part.origins.empty() || part.to() == 0) continue;
+      const std::size_t end = part.origins[part.to() - 1] + 1;
+      if (part.origins.front() == run_->next() && end - run_->next() == part.to()) {
+        run_->Answer(end, part.replies());
       } else {
-        held_.Refuse(pipeline(), part.origins[i], MalformedReplyError());
+        unsent.reserve(parts_.size());
+        unsent.push_back({&part, part.replies()});
+      }
+    }
+    // The run examines each answer, which costs more than a read. Reads therefore share one.
+    if (pipeline().route == Route::kRead) SendMerged(unsent);
+    for (Unsent& rest : unsent) {
+      while (!rest.empty()) {
+        const std::size_t origin = rest.origin();
+        held_.Put(origin, std::string(TakeReply(rest)));
       }
     }
   }
 
+  void SendMerged(std::span<Unsent> unsent) {
+    std::size_t bytes = 0;
+    for (const Unsent& rest : unsent) bytes += rest.replies.size();
+    std::string merged;
+    merged.reserve(std::min(bytes, Budget::kSmall));
+    std::size_t end = run_->next();
+    const auto is_next = [&end](const Unsent& rest) {
+      return !rest.empty() && rest.origin() == end;
+    };
+    for (auto rest = std::ranges::find_if(unsent, is_next); rest != unsent.end();
+         rest = std::ranges::find_if(unsent, is_next)) {
+      merged += TakeReply(*rest);
+      end = pipeline().After(end);
+      if (merged.size() >= Budget::kSmall) run_->Answer(end, merged);
+    }
+    if (end != run_->next()) run_->Answer(end, merged);
+  }
+
+  // The result is valid until the next call. REQUIRES: !rest.empty().
+  std::string_view TakeReply(Unsent& rest) {
+    const Pipeline& copy = *rest.part->pipeline();
+    const std::size_t origin = rest.origin();
+    rest.next = copy.After(rest.next);
+    if (const std::optional<std::size_t> size = SizeOfFirstReply(rest.replies, copy.client.dialect))
+      return std::exchange(rest.replies, rest.replies.substr(*size)).substr(0, *size);
+    refusal_.clear();
+    pipeline().Refuse(origin, MalformedReplyError(), refusal_);
+    return refusal_;
+  }
+
   void SendHeldReplies() {
     while (held_.Has(run_->next())) {
-      std::size_t end = pipeline().After(run_->next());
-      std::string replies = held_.Take(run_->next());
-      // The run examines each answer, which costs more than a read. Short reads therefore share
-      // one.
-      for (; pipeline().route == Route::kRead && held_.Has(end) && replies.size() < Budget::kSmall;
-           end = pipeline().After(end))
-        replies += held_.Take(end);
-      run_->Answer(end, replies);
+      std::string reply = held_.Take(run_->next());
+      run_->Answer(pipeline().After(run_->next()), reply);
     }
   }
 
@@ -151,6 +192,7 @@ class ShardRouter final : public Router {
   ScriptCheck script_check_;
   KeyCountPoll poll_;
   std::vector<Part> parts_;
+  std::string refusal_;  // see TakeReply
 };
 
 }  // namespace

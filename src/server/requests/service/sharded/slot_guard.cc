@@ -1,5 +1,6 @@
 #include "service/sharded/slot_guard.h"
 
+#include "base/bytes.h"
 #include "service/keyspace.h"
 #include "service/pipeline.h"
 #include "service/shard.h"
@@ -10,6 +11,7 @@ namespace beachdb::service {
 Status SlotGuard::Begin(const Pipeline& pipeline, Start start) {
   const CommandSpec* const spec = pipeline.commands()[pipeline.next].spec;
   layout_ = nullptr;
+  placed_key_.reset();
   if (spec == nullptr || spec->name == "beach.sweep") return OkStatus();
   layout_ = &*pipeline.shard->layout;
   allowed_ = owned_ = cluster::SlotsOf(pipeline.shard->number);
@@ -21,10 +23,14 @@ Status SlotGuard::Begin(const Pipeline& pipeline, Start start) {
       (placement.has_key && !placement.slots.Overlaps(owned_)))
     return CrossSlotError();
   allowed_ = placement.slots;
+  const Arguments args = pipeline.ArgsOf(pipeline.commands()[pipeline.next]);
+  const std::size_t first_key = spec->KeysOf(args).Front();
+  if (placement.kind == Placement::Kind::kSlot && first_key != 0) placed_key_ = args[first_key];
   return OkStatus();
 }
 
 Status SlotGuard::CheckKey(std::string_view stored_key) const {
+  if (placed_key_ && EqualBytes(stored_key, *placed_key_)) return OkStatus();
   if (!IsClientKey(stored_key)) return OkStatus();
   const cluster::Slot slot = layout_->SlotOf(DatabaseOf(stored_key), ClientKey(stored_key));
   if (allowed_.Contains(slot) && owned_.Contains(slot)) return OkStatus();

@@ -8,6 +8,7 @@
 // Thread safety: none. It belongs to an Evaluator.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "beachdb/result.h"
@@ -35,6 +36,7 @@ class SlotGuard {
   const cluster::Layout* layout_ = nullptr;
   cluster::SlotRange owned_;
   cluster::SlotRange allowed_;
+  std::optional<std::string_view> placed_key_;  // an argument that Begin has already checked
 };
 
 }  // namespace beachdb::service
