@@ -263,10 +263,13 @@ bool Connection::BeginRuns(ReadBatch* batch) {
       }
       break;
     }
-    if (loop_.stopping_since && !dispatcher_.holds_replies_of(*pipeline_) &&
-        session_.CloseInsteadOfFailing(*pipeline_, pipeline_->next))
-      continue;
-    if ((paused_until_ != 0 || service_.pause.IsActive(loop_.now)) && IsPausedByAdmin()) break;
+    // A read that has requested its barrier is running, so a stop or a pause lets it finish.
+    if (!pipeline_->evaluation.barrier) {
+      if (loop_.stopping_since && !dispatcher_.holds_replies_of(*pipeline_) &&
+          session_.CloseInsteadOfFailing(*pipeline_, pipeline_->next))
+        continue;
+      if ((paused_until_ != 0 || service_.pause.IsActive(loop_.now)) && IsPausedByAdmin()) break;
+    }
     if (peer_lost_ && (pipeline_->route == Route::kRead || pipeline_->route == Route::kScan)) {
       pipeline_->next = pipeline_->commands().size();
       continue;

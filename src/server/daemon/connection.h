@@ -111,8 +111,8 @@ class Connection {
   enum class Wants : std::uint8_t { kNothing, kAnotherIteration, kBarrier };
   // Runs a limited number of the connection's pipelines, or adds them to LoopState::outgoing if
   // they need a worker thread. The result says whether the connection needs another event loop
-  // iteration, is waiting for a read barrier, or needs nothing. Unless `batch` is null, a pipeline
-  // of reads may be left to it.
+  // iteration, has a run that waits for a read barrier, or needs nothing. Unless `batch` is null, a
+  // pipeline of reads may be left to it, together with the wait for its barrier.
   Wants Serve(ReadBatch* batch);
   // Runs the pipeline that was left to the batch, and advances `now` to its end. Returns false if
   // the connection must be served again.

@@ -23,7 +23,9 @@ std::optional<std::uint64_t> ReadBatch::TakeWaiter() {
 }
 
 bool ReadBatch::AddAfterBarrier(Connection& connection, service::Pipeline& pipeline) {
-  if (pipeline.client.timeout <= service::BatchBarrier::kWaitNanosMax) return false;
+  // Only a run can be overtaken, or end at an early deadline.
+  if (pipeline.client.unordered || pipeline.client.timeout <= service::BatchBarrier::kWaitNanosMax)
+    return false;
   service::Shard& shard = service_.shard();
   std::optional<service::BatchBarrier>& barrier = pipeline.evaluation.barrier;
   const bool is_new = !barrier;

@@ -78,14 +78,33 @@ SIM_TEST(BarrierTest, WhatAClientDoesWhileItsReadWaitsKeepsItsOrder) {
 
 SIM_TEST(BarrierTest, AStopAnswersTheReadsThatWait) {
   RespClient reader = Connect();
+  Client native = Native({.retries = 0});
   log.HoldBarriers();
   reader.Send("GET a");
+  const auto native_reader =
+      world.scheduler().Spawn("reader", [&] { EXPECT_TRUE(native.Get("a").ok()); });
   Pass();
   const auto stopper = world.scheduler().Spawn("stop", [&] { EXPECT_TRUE(server->Stop().ok()); });
-  Pass();
+  Pass(20);
   log.Release();
   EXPECT_EQ(reader.Read(2), "nil, (closed)");
+  world.scheduler().Join(native_reader);
   world.scheduler().Join(stopper);
+}
+
+SIM_TEST(BarrierTest, APauseSparesTheReadsThatWait) {
+  for (const std::uint64_t ms : kWaitsMs) {
+    RespClient reader = Connect();
+    log.HoldBarriers();
+    reader.Send("GET a");
+    Pass(ms);
+    EXPECT_EQ(Ask("CLIENT PAUSE 1000 ALL"), "OK");
+    log.Release();
+    Pass();
+    EXPECT_TRUE(reader.HasReply()) << ms;
+    EXPECT_EQ(reader.Read(), "nil");
+    Pass(1000);
+  }
 }
 
 }  // namespace

@@ -119,6 +119,15 @@ SIM_TEST(RequestOrderTest, OnlyAnUnorderedRequestOutsideATransactionIsOvertaken)
   }
 }
 
+SIM_TEST(RequestOrderTest, AnUnorderedReadThatWaitsForItsBarrierIsOvertaken) {
+  log.HoldBarriers();
+  FrameClient client(*this, Frames({{.args = {"GET", "a"}, .id = 1, .unordered = true},
+                                    {.args = {"PING"}, .id = 2}}));
+  EXPECT_THAT(client.IdsAfter(1), ElementsAre(2));
+  log.Release();
+  EXPECT_THAT(client.IdsAfter(1), ElementsAre(1));
+}
+
 SIM_TEST(RequestOrderTest, AConnectionHasAtMost128UnorderedRequestsInFlight) {
   for (const std::uint32_t count : {127u, 128u}) {
     std::vector<protocol::Request> requests;

@@ -28,7 +28,7 @@ class DispatchLoop {
   // Returns the shard's read barrier that all reads of this iteration share. The loop must have
   // received its requests before the first call. The shard is the node's own, or one of View.
   std::uint64_t BarrierOf(Shard& shard);
-  // Returns whether a read of this iteration can only have to wait for its barrier. Otherwise it
+  // Returns whether a read of this iteration waits for nothing but its barrier. Otherwise it
   // needs a run, which routes it, refuses it, or waits for the users.
   bool MayReadWithoutRun(const Service& service) const;
   // Returns this iteration's view of a sharded cluster, or null if the node has none yet.

@@ -87,8 +87,10 @@ void Part::Advance() {
 }
 
 void Part::Start() {
-  // A RESP client's run may finish, because its connection then closes.
-  if (context_->loop.stopping_since && !protocol::IsResp(context_->session.dialect)) {
+  // A RESP client's run may finish, because its connection then closes. So may a read that has
+  // requested its barrier before the stop.
+  if (context_->loop.stopping_since && !protocol::IsResp(context_->session.dialect) &&
+      !pipeline_->evaluation.barrier) {
     const Error stopping = TryAgain("the server is stopping");
     return Refuse(stopping, stopping);
   }

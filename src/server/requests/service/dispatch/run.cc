@@ -19,8 +19,8 @@ Error PassedDeadlineError(const DispatchContext& context) {
                       : "the deadline has passed");
 }
 
-// Any time beyond the wait for the barrier was spent in a pause or under backpressure, which does
-// not count against the deadline.
+// Any time beyond the longest wait in the batch was spent under backpressure, which does not count
+// against the deadline.
 std::uint64_t NanosWaited(const Pipeline& pipeline, std::uint64_t now) {
   const std::optional<BatchBarrier>& barrier = pipeline.evaluation.barrier;
   return barrier ? std::min(now, barrier->wait_ends_at()) - barrier->requested_at : 0;
