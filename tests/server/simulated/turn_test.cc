@@ -77,6 +77,16 @@ SIM_TEST(TurnTest, AFailedAppendIsUnknownAndGotOver) {
   EXPECT_EQ(Ask("INCR n"), "8");
 }
 
+SIM_TEST(TurnTest, ATransactionThatOnlyReadsNeverHasAnUnknownOutcome) {
+  for (const auto& [second, error] : {std::pair("GET b", "-TRYAGAIN"), {"INCR b", "-UNKNOWN"}}) {
+    log.HoldTurns();
+    EXPECT_THAT(Ask(fmt::format("BEACH.DEADLINE 10\nMULTI\nGET a\n{}\nEXEC", second)),
+                HasSubstr(fmt::format("QUEUED, QUEUED, {}", error)));
+    log.Release();
+    Pass();
+  }
+}
+
 SIM_TEST(TurnTest, ADamagedBlockFailsItsCommandAlone) {
   Ask("MSET a " + std::string(5000, 'a') + " m " + std::string(5000, 'm') + " z 1\nBEACH.FLUSH");
   CutPower();  // A flush may leave its blocks in the cache.

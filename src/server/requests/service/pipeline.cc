@@ -217,6 +217,16 @@ bool Pipeline::Take() {
   return state_.compare_exchange_strong(waiting, State::kTaken);
 }
 
+bool Pipeline::MayWrite(std::size_t i) const {
+  const CommandSpec* const spec = commands_[i].spec;
+  if (spec == nullptr || !spec->is(Special::kExec)) return spec != nullptr && spec->writes();
+  for (std::size_t member = i + 1; member < After(i); ++member) {
+    const CommandSpec* const queued = commands_[member].spec;
+    if (queued != nullptr && queued->route != Route::kRead) return true;
+  }
+  return false;
+}
+
 void Pipeline::Refuse(std::size_t i, const Error& why, std::string& out) const {
   const Command& command = commands_[i];
   // If the refused command is a WATCH, the client may already have sent the EXEC that relies on it.

@@ -196,6 +196,8 @@ class Pipeline {
     if (spec == nullptr || spec->timeout == Timeout::kNone) return std::nullopt;
     return spec->WaitMs(ArgsOf(commands_[i]));
   }
+  // Returns whether command i can change anything. EXEC cannot if all its commands are plain reads.
+  bool MayWrite(std::size_t i) const;
   bool done() const { return next == commands_.size(); }
 
   // Marks the pipeline as waiting. The reactor calls this before it submits the pipeline.
@@ -305,7 +307,7 @@ class Pipeline {
     std::uint8_t cold_tries = 0;
     // The barrier that a batch of reads has requested. The pipeline's first run takes it over.
     std::optional<BatchBarrier> barrier;
-    bool has_missed_on_reactor = false;  // A batch of reads has found that it needs the disk.
+    bool has_missed_on_reactor = false;  // A batch of reads has found that it must wait.
   } evaluation;
   struct Selection {
     std::size_t command;

@@ -27,7 +27,7 @@ void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::
     const service::Command& command = pipeline.commands()[pipeline.next];
     const bool writes =
         command.spec != nullptr &&
-        (command.spec->writes() || DropsReceipt(*command.spec, pipeline.ArgsOf(command)));
+        (pipeline.MayWrite(pipeline.next) || DropsReceipt(*command.spec, pipeline.ArgsOf(command)));
     if (writes) service.metrics.writes_unknown.Add();
     pipeline.Refuse(pipeline.next, writes ? service::UnknownOutcome(why) : service::TryAgain(why),
                     pipeline.replies);

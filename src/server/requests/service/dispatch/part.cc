@@ -278,7 +278,7 @@ void Part::Refuse(const Error& why, const Error& unknown) {
     const bool is_unknown =
         spec != nullptr &&
         ((may_have_begun && UserChangeOf(*spec, args)) ||
-         (may_have_run && (spec->writes() || spec->route == Route::kMaintenance ||
+         (may_have_run && (pipeline.MayWrite(i) || spec->route == Route::kMaintenance ||
                            DropsReceipt(*spec, args) || spec->name == "ft.cursor")));
     if (is_unknown) context_->service.metrics.writes_unknown.Add();
     pipeline.Refuse(i, is_unknown ? unknown : why, refusals_);
