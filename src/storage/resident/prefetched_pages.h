@@ -25,7 +25,7 @@ class PrefetchedPages {
     std::uint64_t head = 0;         // The page covers all keys of the part with this KeyPrefix64.
   };
 
-  // Drops all pages, and prepares for up to `count` of the part of `key`, as `snapshot` sees them.
+  // Drops all pages, and prepares for `count` keys of the part of `key`, as `snapshot` sees it.
   void Reset(std::string_view key, const Snapshot* snapshot, std::size_t count) {
     Clear();
     places_.reserve(count);
@@ -42,8 +42,8 @@ class PrefetchedPages {
   }
   const std::vector<Place>& places() const { return places_; }
 
-  // Removes and returns the place of the key. Its page is null if the key has none, or if a later
-  // place was already taken. REQUIRES: ResidentPages::MayHold(key).
+  // Removes and returns the place of the key. Its page is null if the key has none, if a later
+  // place was already taken, or for another snapshot. REQUIRES: ResidentPages::MayHold(key).
   Place Take(std::string_view key, const Snapshot* snapshot) {
     if (next_ == places_.size() || SeqnoOf(snapshot) != seqno_ ||
         !EqualBytes({key.data(), part_.size()}, {part_.data(), part_.size()}))

@@ -66,7 +66,7 @@ class PartKey : public SmallBytes<96> {
   }
   PartKey(std::uint64_t id, Part part, std::string_view rest) : PartKey(id, part) { Append(rest); }
 
-  // REQUIRES for both functions: the key has at most 80 bytes, so it holds no name yet.
+  // REQUIRES for both functions: the key holds no name yet.
   PartKey& AppendNumber(std::uint64_t number) {
     StoreFixed64(Extend(sizeof number), __builtin_bswap64(number));
     return *this;

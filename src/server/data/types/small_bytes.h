@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/check.h"
 
 namespace beachdb::types {
 
@@ -39,6 +40,7 @@ class SmallBytes {
  protected:
   // Adds `count` bytes, which the caller must write. REQUIRES: size() + count <= kInlineSize.
   char* Extend(std::size_t count) {
+    INVARIANT(size_ + count <= kInlineSize);
     size_ += count;
     return inline_ + size_ - count;
   }

@@ -61,7 +61,7 @@ class CallRecords final : public types::Records {
   Status ScanWith(types::ScanValues values, std::string_view from, std::string_view to,
                   ScanOrder order, std::uint64_t& skips, const types::RecordVisitor& visit);
   bool may_use_pages() const;
-  // The page of the result is null if the engine must be read.
+  // Returns the place of the key, whose page is null if the engine must be read.
   PrefetchedPages::Place FindPage(std::string_view key);
 
   Call& call_;

@@ -60,6 +60,7 @@ class CountNode {
 
   const std::string& encoded_labels() const { return labels_; }
   using CountsBuffer = char[kMaxChildren * 10];  // A varint has at most ten bytes.
+  // Returns a view into `buffer`.
   std::string_view EncodeCounts(CountsBuffer& buffer) const;
 
   std::size_t size() const { return size_; }
