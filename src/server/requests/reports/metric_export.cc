@@ -347,8 +347,8 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   add("used_memory_rss", "resident_bytes", process.resident_bytes,
       "Resident memory of the process without file-backed pages, in bytes.");
   add("engine_memory", "engine_memory_bytes", engine_memory,
-      "Memory that the memtables, the block cache, and the indexes and filters of tables use, in "
-      "bytes.");
+      "Memory that the memtables, the block cache, the decoded pages of collections, and the "
+      "indexes and filters of tables use, in bytes.");
   add("engine_memory_max", "engine_memory_max_bytes", stats.memory_budget,
       "Memory limit of the storage engine (the option memory), in bytes.");
   add("client_memory", "client_memory_bytes", service.memory.used(),
