@@ -171,10 +171,12 @@ class TakeoverTest(MigrationTest):
         self.assertEqual(self.beachd("restored")("GET", "count"), b"100000")
 
     def test_the_commands_that_a_cluster_names_load_the_data(self) -> None:
-        (self.work / "node0").mkdir()
+        node = self.beachd_cluster()[0]
+        node.kill()
         source = self.redis("redis", "--dir", str(self.work / "node0"), "--appendonly", "yes")
         fill(source, self.random)
-        node = self.beachd_cluster()[0]
+        node.start()
+        self.beach("--connect", node.socket, "cluster", "status", "--wait", 100)
         self.assertEqual(node("DBSIZE"), 0)
         advice = next(line for line in (self.work / "node0.sock.log").read_text().splitlines() if "Redis data" in line)
         advice = advice.replace("NEW", str(self.work / "new")).replace("ADDRESS", node.socket)

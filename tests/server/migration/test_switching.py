@@ -10,13 +10,19 @@ import time
 from pathlib import Path
 
 import redis
-from harness.processes import Process
+from harness.processes import Process, free_port
 from servers import BIN, MigrationTest, Server, wait_until
 from workload import fill
 
 SWITCHES = int(os.environ.get("BEACHDB_SWITCHES", "2"))
 COPIES = int(os.environ.get("BEACHDB_COPIES", "2"))
 LIBRARY = "#!lua name=l{0}\nredis.register_function('f{0}', function() return {0} end)"
+
+
+def cluster_options(mode: str) -> str:
+    port = free_port()
+    peers = "" if mode == "init" else f"--cluster-peers 127.0.0.1:{port}"
+    return f"--bind 127.0.0.1 --port {free_port()} --cluster {mode} --peer-port {port} {peers}"
 
 
 class Refusal(Exception):
@@ -349,3 +355,37 @@ class RestoreTest(VolumeTest):
         node.kill()
         with self.assertRaisesRegex(AssertionError, "a cluster does not load"):
             node.start()
+
+    def test_a_cluster_never_starts_without_the_data_of_redis(self) -> None:
+        for mode, options in (("init", "--appendonly no"), ("auto", "--appendonly yes"), ("join", "--appendonly no")):
+            with self.subTest(mode=mode):
+                volume = self.work / mode
+                volume.mkdir()
+                server = self.start(True, options, volume)
+                server("SET", "a", 1)
+                server.shut_down()
+                with self.assertRaisesRegex(Refusal, "once without the cluster options"):
+                    self.start(False, f"{options} {cluster_options(mode)}", volume)
+                self.start(False, options, volume).shut_down()
+                self.assertEqual(self.start(False, f"{options} {cluster_options('init')}", volume)("GET", "a"), b"1")
+
+    def test_redis_refuses_the_outdated_files_of_a_node(self) -> None:
+        for appendonly in ("no", "yes"):
+            with self.subTest(appendonly=appendonly):
+                volume, options = self.work / appendonly, f"--appendonly {appendonly}"
+                volume.mkdir()
+                node_options = f"{options} {cluster_options('init')}"
+                node = self.start(False, node_options, volume)
+                node("SAVE")
+                node("SET", "a", 1)
+                node.shut_down()
+                with self.assertRaisesRegex(Refusal, "run SHUTDOWN SAVE on this node, and delete this line"):
+                    self.start(True, options, volume)
+
+                self.start(False, node_options, volume).shut_down("SAVE")
+                manifest = volume / "appendonlydir" / "appendonly.aof.manifest"
+                if rest := manifest.read_text().partition("\n")[2]:
+                    manifest.write_text(rest)
+                else:
+                    manifest.unlink()
+                self.assertEqual(self.start(True, options, volume)("GET", "a"), b"1")

@@ -62,7 +62,8 @@ std::string AppendOnlyFolder::BlockLine() const {
               ? "has newer data than these files. Start BeachDB, run SHUTDOWN SAVE, and then start "
                 "Redis. To give up the writes since the last snapshot, delete this line instead.\n"
               : "may have newer data in its cluster. Stop all writers, run SHUTDOWN SAVE on this "
-                "node, delete this line, and then start Redis.\n");
+                "node, and delete this line, or this file if it has no other line. Then start "
+                "Redis.\n");
 }
 
 Status AppendOnlyFolder::WriteManifest(std::string_view text) const {

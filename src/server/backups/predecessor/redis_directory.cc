@@ -104,11 +104,14 @@ Status RedisDirectory::ExamineAndBlock() {
     marker_.skipped.erase("");
   }
   const AppendOnlyFolder logs(fs_, settings_);
-  const bool blocks = keeps_append_only_files() && (knows_logs || present.append_only.empty());
+  // Redis checks the manifest even if it reads only the snapshot. A node's snapshot lacks writes
+  // even after a graceful stop, so a node blocks the manifest with any value of appendonly.
+  const bool needs_block =
+      keeps_append_only_files() || (settings_.starts_like_redis && is_cluster());
+  const bool blocks = needs_block && (is_cluster() || knows_logs || present.append_only.empty());
   if (blocks) RETURN_IF_ERROR(logs.Block(folder));
   is_blocked_ = blocks;
-  // Redis checks the manifest even if it reads only the snapshot.
-  if (settings_.starts_like_redis && !keeps_append_only_files()) RETURN_IF_ERROR(logs.Unblock());
+  if (settings_.starts_like_redis && !needs_block) RETURN_IF_ERROR(logs.Unblock());
   return has_changed || (blocks && folder.marker.empty()) ? WriteMarker() : OkStatus();
 }
 

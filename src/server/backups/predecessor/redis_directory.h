@@ -7,7 +7,7 @@
 //      never takes the server's own file for a new one.
 //   2. The stored position is never ahead of the published files.
 //   3. The manifest has the line that makes Redis refuse it before the first write, and until a
-//      graceful stop at which the append-only files have all writes.
+//      graceful stop at which the append-only files have all writes. A node never removes it.
 //
 // Thread safety: none. One thread at a time may use the object.
 #pragma once

@@ -244,6 +244,13 @@ class Takeover {
     }
     const std::vector<std::string> paths = NewFiles();
     if (paths.empty()) return OkStatus();
+    if (!own_.has(kNodeName)) {
+      return service::InvalidArgument(fmt::format(
+          "{} holds Redis data, which a cluster does not load, so its clients would not find those "
+          "keys; on the machine with the newest data, start the server once without the cluster "
+          "options, and stop it when it is ready; on any other machine, run `{}`",
+          paths.front(), MoveAwayCommand(paths)));
+    }
     const std::string text =
         fmt::format("{} holds Redis data, which a cluster does not load by itself; {}",
                     paths.front(), HowToAddKeys());

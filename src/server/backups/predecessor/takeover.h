@@ -6,8 +6,8 @@
 //   nothing beyond its last snapshot         loaded, and replace the database
 //   later writes, or a marker alone          refused, unless the user has requested the load
 //
-// A node of a cluster loads nothing. It refuses a file that has replaced its own snapshot, and
-// warns of other new files.
+// A node of a cluster loads nothing. It refuses new files before it is a member, and once it has
+// saved a snapshot of its own. Otherwise it warns of them.
 #pragma once
 
 #include <functional>
