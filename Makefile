@@ -50,6 +50,8 @@ need_seaweedfs = $(if $(WEED),,scripts/setup/install-conda-packages seaweedfs se
 need_helm = $(if $(HELM),,scripts/setup/install-conda-packages helm kubernetes-helm)
 need_kubernetes = $(if $(KUBERNETES_BIN),,scripts/setup/install-conda-packages kubernetes etcd kubernetes-server)
 need_bullmq = $(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
+need_python_queues = $(if $(QUEUES_PYTHON),,scripts/setup/install-python-tools tests/cluster/job_queues/requirements.txt build/python-queues)
+need_agent = $(if $(AGENT_PYTHON),,scripts/setup/install-python-tools examples/agent/requirements.txt build/agent)
 need_npm = command -v npm > /dev/null || scripts/setup/install-packages --only npm
 
 define need_clients
@@ -62,8 +64,16 @@ endef
 define need_job_queues
 scripts/setup/install-packages --only ruby-sidekiq python3-venv iproute2 nftables mount
 $(need_bullmq)
-$(if $(QUEUES_PYTHON),,scripts/setup/install-python-tools tests/cluster/job_queues/requirements.txt build/python-queues)
+$(need_python_queues)
 $(if $(ARQ_PYTHON),,scripts/setup/install-python-tools tests/cluster/job_queues/requirements-arq.txt build/arq)
+endef
+
+define need_applications
+scripts/setup/install-packages --only python3-venv iproute2 mount
+$(need_redis)
+$(need_python_queues)
+$(need_agent)
+$(if $(CHAT_MODULES),,scripts/setup/install-npm-packages tests/cluster/application_drill build/chat)
 endef
 
 define prepare_lint
@@ -216,6 +226,7 @@ fuzz: ## run one fuzz target, T=table SECONDS=60; without T each of them
 soak: test-tools ## every randomised test at length: MINUTES=30 after the builds, or HOURS=8 with new seeds, resumable
 	@$(need_clients)
 	@$(need_job_queues)
+	@$(need_applications)
 	@$(need_seaweedfs)
 	@scripts/setup/install-packages check
 	@scripts/build asan-ubsan label_asan
@@ -241,8 +252,14 @@ drill: ## take real processes through failures, such as WHAT=undo; WHAT=list sho
 define drill.agent ## the LangGraph agent of docs/guides/agents.md through two failovers and its own crash
 $(call build,beach beachd,test)
 scripts/setup/install-packages --only python3-venv
-$(if $(AGENT_PYTHON),,scripts/setup/install-python-tools examples/agent/requirements.txt build/agent)
+$(need_agent)
 scripts/check/agent-failover
+endef
+
+define drill.applications ## Celery, BullMQ, Socket.IO and LangGraph on the defaults, from Redis through failures and back
+$(call build,beachd,test)
+$(need_applications)
+scripts/check/application-drill $(ARGS)
 endef
 
 define drill.archive ## three nodes with an archive through failures and restores: several minutes

@@ -20,7 +20,7 @@ for script in bench/bench-{archive,cluster,sharding,types}; do
   expect 2 "there is no section conch" "$script" conch
   expect 2 "must be at least 1" "$script" --rounds 0
 done
-for script in bench/bench-{archive,cluster,sharding,types} check/{archive-drill,job-queue-failover,sharding-drill,undo-drill}; do
+for script in bench/bench-{archive,cluster,sharding,types} check/{application-drill,archive-drill,job-queue-failover,sharding-drill,undo-drill}; do
   expect 2 "cannot find $work/beachd" "$script" --beachd-options '--memory 1gb'
 done
 [ "$failures" -eq 0 ]
