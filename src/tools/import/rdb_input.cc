@@ -99,7 +99,7 @@ Result<bool> RdbInput::ReadPiece() {
                              "or load the file as it is with --skip-unsupported",
                              kAofBaseLacksWrites));
   }
-  if (!has_skipped_indexes_ && !reader_->Warnings().empty()) {
+  if (!has_skipped_indexes_ && reader_->has_search_data()) {
     has_skipped_indexes_ = true;
     RETURN_IF_ERROR(Skip({.kind = rdb::Unsupported::Kind::kSearchData,
                           .what = "search indexes in the private format of Redis (FT.CREATE can "
@@ -135,11 +135,6 @@ std::vector<std::string> RdbInput::Notes() const {
   if (skipped_ > 0)
     notes.push_back("note: skipped " + Counted(skipped_, "unsupported item") + ", listed above");
   if (is_aof_base_) notes.push_back(fmt::format("note: {}", kAofBaseLacksWrites));
-  if (!libraries().empty()) {
-    notes.emplace_back(
-        "note: BeachDB runs the top level of a function library before each call, so its local "
-        "variables keep no values between calls");
-  }
   if (scripts_ > 0) {
     notes.push_back(fmt::format(
         "note: the script cache ({}) was not copied; clients send a script again after NOSCRIPT",

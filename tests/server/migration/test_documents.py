@@ -142,6 +142,9 @@ class DocumentsTest(MigrationTest):
         (self.work / "old").mkdir()
         snapshot = rdb(INDEXES_OF_REDIS, module_key(b"doc:1", b'{"kind":"shell"}'))
         (self.work / "old/appendonly.aof").write_bytes(snapshot + commands(*lines))
+        with self.assertRaisesRegex(AssertionError, "search indexes .* run `touch .*/old/beachd-load-dump.rdb.now`"):
+            self.beachd("old", "--appendonly", "yes")
+        (self.work / "old/beachd-load-dump.rdb.now").touch()
         return self.beachd("old", "--appendonly", "yes")
 
     def test_indexes_are_built_from_an_append_only_file(self) -> None:

@@ -191,6 +191,7 @@ class Replay {
     if (!is_checking_) writer.emplace(server_.shard(), hold_);
     for (;;) {
       ASSIGN_OR_RETURN(const bool more, reader.Next());
+      if (reader.has_search_data()) RETURN_IF_ERROR(CheckIndexesMayBeOmitted());
       if (!more) break;
       if (writer) RETURN_IF_ERROR(WritePiece(reader.piece(), *writer));
     }
@@ -207,6 +208,19 @@ class Replay {
       for (const std::string& warning : reader.Warnings()) node_.logger.Warning(warning);
     }
     return reader.offset();
+  }
+
+  // A later save replaces the file, which may hold the only definitions of those indexes.
+  Status CheckIndexesMayBeOmitted() {
+    if (is_requested_) return OkStatus();
+    ASSIGN_OR_RETURN(is_requested_,
+                     node_.environment.file_system().Exists(LoadRequestPath(node_.settings)));
+    if (is_requested_) return OkStatus();
+    return InvalidArgument(fmt::format(
+        "it has search indexes in the private format of Redis, so you must create them again with "
+        "FT.CREATE; make sure that you have their definitions, which FT.INFO shows in Redis, and "
+        "run `{}`",
+        LoadCommand(node_.settings)));
   }
 
   Status WritePiece(const rdb_keys::RdbPiece& piece, SnapshotWriter& writer) {
@@ -331,6 +345,7 @@ class Replay {
   std::vector<Input> inputs_;
   std::string buffer_;
   bool is_checking_ = true;
+  bool is_requested_ = false;  // whether the user's request for the load has been found
   types::TtlHold hold_ = types::TtlHold::kHold;
 
   const std::uint64_t began_micros_ = node_.clock.WallMicros();

@@ -41,6 +41,8 @@ class PieceReader {
   // These two functions are complete at the end too.
   const IndexDefinitions& indexes() const { return indexes_; }
   std::vector<std::string> Warnings() const;
+  // Returns whether the file has had search indexes in the format of Redis or Valkey so far.
+  bool has_search_data() const { return has_search_data_; }
   std::uint64_t offset() const { return reader_.offset(); }
   std::string_view unread() const { return reader_.unread(); }
 
