@@ -64,6 +64,31 @@ SHARDED_TEST(OneServerTest, TheSubscribersOfAllNodesCountWithShards) {
   CheckCountsOfSubscribers(*this);
 }
 
+// ioredis never subscribes again after an error. The first request waits until the node gives up,
+// and the others arrive after that.
+void CheckThatNoSubscriberGetsAnError(SimCluster& sim) {
+  AwaitVersion(sim);
+  sim.Isolate(2);
+  sim.Pass(1500);
+  for (const char* request : {"SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE news"}) {
+    RespClient subscriber = sim.Connect(2);
+    std::string reply = subscriber.Ask(request);
+    if (reply.starts_with('[')) reply = subscriber.Read();  // It is disconnected a little later.
+    EXPECT_EQ(reply, RespClient::kClosed) << request;
+  }
+  sim.Heal();
+}
+
+CLUSTER_TEST(OneServerTest, ANodeThatIsCutOffClosesNewSubscribers) {
+  Form(3);
+  CheckThatNoSubscriberGetsAnError(*this);
+}
+
+SHARDED_TEST(OneServerTest, ANodeThatIsCutOffClosesNewSubscribersWithShards) {
+  FormFixed();
+  CheckThatNoSubscriberGetsAnError(*this);
+}
+
 CLUSTER_TEST(OneServerTest, ANewLinkGetsAllOfManySubscriptions) {
   constexpr int kPatterns = 3000;
   Form(3);

@@ -63,6 +63,13 @@ bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica) {
   return pipeline.reads.latest && !(replica.log.ready() && replica.health.writes_work());
 }
 
+bool ChangesSubscriptions(const Pipeline& pipeline, std::size_t from) {
+  return pipeline.route == Route::kSession &&
+         std::ranges::any_of(std::span(pipeline.commands()).subspan(from), [](const Command& each) {
+           return each.spec != nullptr && each.spec->name.ends_with("subscribe");
+         });
+}
+
 Part::Part(DispatchContext& context, PipelineRef pipeline, Target target)
     : context_(&context),
       pipeline_(std::move(pipeline)),
@@ -270,9 +277,10 @@ void Part::Refuse(const Error& why, const Error& unknown) {
   if (pipeline_->route == Route::kWrite) EndWait(WaitEnd::kStopping);
   const Pipeline& pipeline = *pipeline_;
   const bool sends_away = is_unavailable_ || context_->loop.stopping_since;
+  const bool is_subscriber = ChangesSubscriptions(pipeline, from_);
   for (std::size_t i = from_; i < pipeline.commands().size(); i = pipeline.After(i)) {
-    if (sends_away && pipeline.WaitMsAt(i) && context_->session.CloseInsteadOfFailing(pipeline, i))
-      break;
+    const bool prefers_close = is_subscriber || (sends_away && pipeline.WaitMsAt(i));
+    if (prefers_close && context_->session.CloseInsteadOfFailing(pipeline, i)) break;
     const CommandSpec* const spec = pipeline.commands()[i].spec;
     const Arguments args = pipeline.ArgsOf(pipeline.commands()[i]);
     const bool is_unknown =

@@ -36,6 +36,10 @@ Status AvailableFor(const Pipeline& pipeline, const Shard& shard);
 // Returns whether a replica, although it follows its leader, may not keep up for this read. That
 // happens on a full or slow disk.
 bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica);
+// Returns whether a command from index `from` on subscribes or unsubscribes. Its client must get a
+// closed connection instead of TRYAGAIN: libraries such as ioredis subscribe again after a lost
+// connection, but give their channels up for good after an error, which Redis never sends here.
+bool ChangesSubscriptions(const Pipeline& pipeline, std::size_t from);
 
 class Part {
  public:

@@ -105,6 +105,8 @@ bool Run::DivideAmongShards() {
 
 bool Run::GiveUpWaitingForView() {
   is_late_ = context_.loop.now >= deadline_;
+  if (is_late_ && ChangesSubscriptions(*pipeline_, next_))
+    context_.is_cut_off = context_.session.CloseInsteadOfFailing(*pipeline_, next_);
   if (is_late_) return true;
   if (!context_.loop.stopping_since) return false;
   const bool has_effects = router_->holds_replies() || router_->has_open_command();
