@@ -26,7 +26,7 @@
 // the next write starts a flush of the memtable even if it is not full (write/write_path_room.cc).
 //
 // All amounts are in nanoseconds of CPU time. They are computed from constants that were measured
-// once (see decision 10 in docs/internals/decisions), so no clock is read.
+// once, so no clock is read.
 //
 // Thread safety: thread-safe. Charge writes to a per-thread counter.
 #pragma once
