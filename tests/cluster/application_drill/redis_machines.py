@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from harness.processes import HOST, BenchError, Node, NotReadyError, await_result, free_ports
-from harness.resp import Client, ReplyError, Word
+from harness.resp import Client, ReplyError, Word, expect
 from namespaces import run_tool
 
 PASSWORD = secrets.token_hex(16)
@@ -46,7 +46,7 @@ class Machine:
         return text.partition(f"\n{field}:")[2].split()[0]
 
     def await_ready(self) -> None:
-        await_result(lambda: self.call("PING"), [self.server])
+        await_result(lambda: expect("the reply to PING", self.call("PING"), b"PONG"), [self.server])
 
     def await_refusal(self, advice: str) -> None:
         def check() -> None:
