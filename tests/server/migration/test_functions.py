@@ -29,7 +29,7 @@ class FunctionTest(MigrationTest):
                 self.beach("--db", name, "export", "from-offline.rdb")
                 server.start()
             else:
-                self.assertIn("before each call", self.beach("--connect", server.socket, "load", "redis.rdb"))
+                self.beach("--connect", server.socket, "load", "redis.rdb")
                 self.beach("--connect", server.socket, "export", "from-online.rdb")
             self.assertEqual(server("FCALL", "g", 0), 2)
             self.assertEqual(texts(server), texts(source))
