@@ -81,6 +81,9 @@ def main() -> int:
     arguments = parse_arguments()
     programs = [BEACHD, REDIS, *(APPLICATIONS[name].program[0] for name in arguments.applications)]
     prepare_run("application-drill", "drill WHAT=applications", programs, [data_folder(), MODULES])
+    if arguments.beachd_options:
+        progress("application-drill: this drill tests the default settings, so remove --beachd-options")
+        return 2
     enter_namespaces()
 
     table = Table(["application", "system", "step", "correct results", "seconds"])
